@@ -1,6 +1,6 @@
 /**
- * From what is asked for to the plan of a launch: makes the sandbox and the places of volumes, finds the cgroups, asks the isolators. Whatever
- * else a container needs its supervisor makes.
+ * Turns a container spec into a launch plan: creates the sandbox and mount points, chooses the cgroups and runs the
+ * isolators. The supervisor creates everything else.
  */
 import { lstatSync, mkdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { dirname } from 'node:path';
@@ -30,12 +30,12 @@ import { LiveVolumes } from './volumes/live-volumes.js';
 
 const SANDBOX_MODE = 0o750;
 
-/** Its limits hold for whom it takes in, and whoever ends it ends both. */
+/** The running container that a new one joins or is nested in. Its limits and its termination apply to both. */
 interface Host {
   readonly cgroup: Cgroup | undefined;
   readonly init: NonNullable<LaunchPlan['join']>;
   readonly sandboxDir: string;
-  /** The sandbox around all others that this one lies in: only its own place cannot be changed by programs. */
+  /** The outermost sandbox, which is the only one whose path tasks cannot alter. */
   readonly topDir: string;
 }
 
@@ -71,7 +71,7 @@ export class LaunchPreparation {
     });
   }
 
-  /** `signal`: the container is not wanted any more. Throws LAUNCH_FAILED. */
+  /** Builds the launch plan. `signal` cancels the launch. Throws LAUNCH_FAILED. */
   async prepare(spec: ContainerSpec, signal: AbortSignal): Promise<LaunchPlan> {
     const user = await this.#findHostUser(spec);
     const host = await this.#findHost(spec);
@@ -167,7 +167,7 @@ export class LaunchPreparation {
     };
   }
 
-  /** As whom that one's files are known on the machine; undefined: the agent runs its tasks. */
+  /** Returns the host ids that own the user's files. Undefined stands for the agent's user. */
   userOutside(user: UserIds | undefined): UserIds | undefined {
     const { agent } = this.#machine;
     if (agent.uid !== 0) return user;
@@ -176,7 +176,7 @@ export class LaunchPreparation {
     return userMap === undefined ? user : outsideOf(seenAs, userMap);
   }
 
-  /** Where its persistent volumes cannot show files with other ids than they have on the disk, it has the ids of the machine. */
+  /** Returns the user map, or the identity map if the persistent volumes cannot be idmapped. */
   async #findUserMap(spec: ContainerSpec, user: UserIds): Promise<UserMap | undefined> {
     const userMap = this.#userMapOf(user);
     const directories = persistentDirectories(spec);
@@ -195,7 +195,7 @@ export class LaunchPreparation {
     return SAME_IDS;
   }
 
-  /** A container of an earlier agent, without a mount namespace, may find its volumes by links. */
+  /** Whether a running container lacks a mount namespace, and so may reach its volumes through symbolic links. */
   #hasLinks(): boolean {
     const own = readlinkSync('/proc/self/ns/mnt');
     return [...this.#running.values()].some(({ initPid }) => {
@@ -212,7 +212,7 @@ export class LaunchPreparation {
     return userMapOf(user, this.#machine.agent, this.#options.userNamespaceFirstId);
   }
 
-  /** For those that join it, which may be long after. */
+  /** Persists the isolators' environment variables for later exec processes. */
   async #keepEnvironment(containerId: string, contributions: readonly LaunchContribution[]): Promise<void> {
     const parts = contributions.filter(({ environment }) => environment !== undefined);
     if (parts.length > 0) await this.#environments.keep(containerId, variablesOf(parts));
@@ -228,8 +228,8 @@ export class LaunchPreparation {
   }
 
   /**
-   * To be called when the container exists: one around it that ends from now on takes it along, one that ended before may have missed it. Throws
-   * LAUNCH_FAILED.
+   * Throws LAUNCH_FAILED if the parent has terminated. Call it once the container exists: only from then on does the
+   * parent's termination kill it.
    */
   async confirmHost(spec: ContainerSpec): Promise<void> {
     await this.#findHost(spec);
@@ -242,7 +242,7 @@ export class LaunchPreparation {
     return cgroupRoot && { own: cgroupRoot.container(containerId).path };
   }
 
-  /** The container that runs and is to take this one in; undefined: there is none to be. */
+  /** Returns the running container to join or nest in, or undefined if the spec names none. */
   async #findHost({ containerId, joins, within }: ContainerSpec): Promise<Host | undefined> {
     const hostId = joins ?? (within?.size === undefined ? within?.containerId : undefined);
     if (hostId === undefined) return undefined;
@@ -256,7 +256,7 @@ export class LaunchPreparation {
     return { cgroup: host.cgroup, init, sandboxDir: host.process.checkpoint.sandboxDir, topDir: this.#topOf(host) };
   }
 
-  /** Programs that run own the sandboxes in which those of others lie. */
+  /** Returns the sandbox of the outermost running ancestor, which controls the sandboxes inside it. */
   #topOf({ process, within }: Container): string {
     const around =
       within?.size === undefined && within !== undefined ? this.#running.get(within.containerId) : undefined;
@@ -273,7 +273,7 @@ function parseVariables(kept: unknown): Readonly<Record<string, string>> | undef
   return isText ? (kept as Readonly<Record<string, string>>) : undefined;
 }
 
-/** undefined: it has ended, and cannot be joined either. */
+/** Reads a process's id maps. Returns undefined if it has exited, so the join will fail anyway. */
 function readUserMap(pid: number): UserMap | undefined {
   try {
     const [uidMap = '', gidMap = ''] = ['uid_map', 'gid_map'].map((name) =>
@@ -286,13 +286,13 @@ function readUserMap(pid: number): UserMap | undefined {
 }
 
 /**
- * Made if missing, which it is not below an agent; the supervisor gives it to the task's user. One that lies in the sandbox of a program must be
- * there: that program could have us make it anywhere.
+ * Creates the sandbox if the agent has not; the supervisor chowns it. One inside another container's sandbox must
+ * already exist, because that container could redirect the path.
  */
 function makeSandbox(path: string, topDir: string | undefined): void {
   if (topDir !== undefined && isBelow(path, topDir)) return;
   try {
-    // One call when there is nothing to make, unlike recursive mkdir; and that would hide a file in its place.
+    // Unlike recursive mkdir, this takes one call in the common case and does not hide a file at the path.
     if (lstatSync(path, { throwIfNoEntry: false })?.isDirectory() === true) return;
     mkdirSync(dirname(path), { recursive: true });
     mkdirSync(path, { mode: SANDBOX_MODE });

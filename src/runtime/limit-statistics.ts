@@ -1,6 +1,6 @@
 /**
- * What a container may use, as statistics tell it: the request is the soft limit, the hard one only where there is one.
- * No limit at all is told as the whole machine. Pure. Source: apache/mesos, `usage` of its containerizer.
+ * Converts requests and limits to statistics. The request is the soft limit, a hard limit appears only if there is one,
+ * and "unlimited" is reported as the host's capacity. Pure. Source: `usage` of the apache/mesos containerizer.
  */
 import type * as mesos from '../wire/gen/mesos.js';
 import type { ContainerResources } from './isolators/isolator.js';
@@ -8,7 +8,7 @@ import type { ContainerResources } from './isolators/isolator.js';
 const BYTES_PER_MB = 1024 * 1024;
 
 export interface LimitSurroundings {
-  /** A request of cpus without a limit is a hard limit, and something holds the container to it. */
+  /** Whether a CPU request without a limit is enforced as a hard limit. */
   readonly isCpuRequestHard: boolean;
   readonly machine: { readonly cpus: number; readonly memBytes: number };
 }
@@ -28,8 +28,8 @@ export function limitStatistics(
 }
 
 /**
- * The same for a container within another, `own` being what it asked for. The hard limits are those of its cgroup, if that has any, else those
- * of the container `around` it.
+ * Returns the limits of a nested container. Soft limits come from `own`; hard limits from its cgroup (`measured`), or
+ * else from its parent (`around`).
  */
 export function innerLimitStatistics(
   own: Partial<mesos.ResourceStatistics>,

@@ -1,7 +1,4 @@
-/**
- * What the Linux containerizer is told at agent start. Data only; `createLinuxContainerizer` (linux-containerizer.ts)
- * takes it.
- */
+/** Options of `createLinuxContainerizer`. */
 import type { Clock } from '../base/clock.js';
 import type { Logger } from '../base/system/logger.js';
 import type * as mesos from '../wire/gen/mesos.js';
@@ -27,7 +24,7 @@ export interface LinuxContainerizerOptions
    */
   readonly runtimeDir: string;
   /**
-   * Where to write down what is prepared for containers and has to be given back, also after a reboot; made if missing. undefined: in
+   * Directory that records containers' external resources across reboots; created if missing. Defaults to one in
    * `runtimeDir`.
    */
   readonly memoryDir?: string | undefined;
@@ -35,19 +32,19 @@ export interface LinuxContainerizerOptions
   readonly isolation?: readonly string[] | undefined;
   /** Directory of this agent's cgroups, below the cgroup v2 mount ("mesos"); each agent needs its own. */
   readonly cgroupsRoot: string;
-  /** Where cgroup v2 is mounted; undefined: found in /proc/self/mountinfo; null: do as if there were none. */
+  /** The cgroup v2 mount point. Undefined detects it from /proc/self/mountinfo; null disables cgroups. */
   readonly cgroupMount?: string | null | undefined;
   /** --cgroups-enable-cfs: the cpu request is a hard limit when no limit is given. */
   readonly enableCfs: boolean;
-  /** --revocable-cpu-low-priority: cores that are only lent give way to others; undefined: they do. */
+  /** --revocable-cpu-low-priority: gives revocable CPUs a lower weight. Defaults to true. */
   readonly revocableCpuLowPriority?: boolean | undefined;
   /** pids.max of each container. */
   readonly pidsLimit: number;
   /** Run tasks as `ContainerSpec.user`; false: always as the agent's own user. */
   readonly switchUser: boolean;
-  /** What a user keeps that no program of a container may get at, in words; undefined: nothing. */
+  /** Describes secrets that the user owns and containers must not access. A result forbids launches as that user. */
   findKept?(user: UserIds): Promise<string | undefined>;
-  /** Of the ids that are nobody's, with namespaces/user and an agent that is root; undefined: as in user-map.ts. */
+  /** First id of the unused host range for namespaces/user on a root agent. The default is in `user-map.ts`. */
   readonly userNamespaceFirstId?: number | undefined;
   /** Size at which stdout and stderr are rotated (bytes), and how many old files stay. */
   readonly maxLogSizeBytes: number;
@@ -59,24 +56,27 @@ export interface LinuxContainerizerOptions
   readonly maskedDirs?: readonly string[] | undefined;
   /** Finds further directories to hide at each launch. They belong to other processes and may disappear at any time. */
   readonly findForeignMaskedDirs?: (() => Promise<readonly string[]>) | undefined;
-  /** What containers may ask for by name; undefined: they have the network of the machine. */
+  /** The named networks available to containers. If undefined, they use the host's network. */
   readonly networks?: Networks | undefined;
-  /** Absolute directories in which what volumes name of the machine is made if it is missing (--host-path-volume-force-creation). */
+  /** Absolute directories in which missing host volume paths are created (--host-path-volume-force-creation). */
   readonly volumeCreationDirs?: readonly string[] | undefined;
   /** Where the files of images lie. They include setuid programs, so only a task of root may have a volume in there. */
   readonly imageDirs?: readonly string[] | undefined;
-  /** What tasks have that ask for none, and all that any can have; undefined: as ever. With linux/capabilities only. */
+  /**
+   * The default effective set, and below it the maximum bounding set. Undefined changes nothing. Requires
+   * linux/capabilities.
+   */
   readonly effectiveCapabilities?: readonly CapabilityName[] | undefined;
   readonly boundingCapabilities?: readonly CapabilityName[] | undefined;
-  /** What containers can use beside the usual devices. With cgroups/devices or linux/devices only. */
+  /** Devices allowed in addition to the defaults. Requires cgroups/devices or linux/devices. */
   readonly allowedDevices?: readonly mesos.DeviceAccess[] | undefined;
-  /** GPUs that tasks may use, by their places in the list of nvidia-smi; undefined: all. With gpu/nvidia only. */
+  /** nvidia-smi indexes of the GPUs for tasks; undefined means all. Requires gpu/nvidia. */
   readonly nvidiaGpuDevices?: readonly number[] | undefined;
-  /** What stands for / where the driver of NVIDIA is looked for; for tests. */
+  /** Root directory for NVIDIA driver discovery, for tests. */
   readonly nvidiaRoot?: string | undefined;
-  /** Others that no second agent may use while this one runs; made if missing. */
+  /** Further directories to lock against other agents; created if missing. */
   readonly ownDirs?: readonly string[] | undefined;
-  /** Where Docker's volume drivers have their sockets and files, in the order in which to look; undefined: there are none. */
+  /** Search path for the sockets and spec files of Docker volume drivers. Undefined means none. */
   readonly volumeDriverDirs?: readonly string[] | undefined;
   /** The compiled supervisor; undefined: the one that `npm run build` made. */
   readonly supervisorPath?: string | undefined;

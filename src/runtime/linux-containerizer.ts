@@ -1,7 +1,7 @@
 /**
- * Containers on Linux: isolators say what a container needs, the launcher starts a supervisor that makes it, and the
- * supervisor's end is the container's end. Invariants: a container is in exactly one of `#launching` and `#running`; a
- * failed launch leaves nothing; `onTerminated` comes once, after the cgroup is gone and before the record is removed.
+ * The Linux containerizer. Isolators define a container, the launcher starts a supervisor that creates it, and the
+ * supervisor's exit marks its termination. Invariants: a container is in exactly one of `#launching` and `#running`; a
+ * failed launch leaves nothing; `onTerminated` is called once, after the cgroup is removed and before the record is.
  */
 import { cpus, totalmem } from 'node:os';
 import { Duplex } from 'node:stream';
@@ -58,7 +58,7 @@ import { findUnsupported, hasOwnLimits } from './support.js';
 import { killedTermination, terminationOf } from './termination.js';
 import { closeWatches } from './watches.js';
 
-/** A launch is given up when so many launchers died under it. */
+/** A launch fails after the launcher has died this many times during it. */
 const MAX_LOST_LAUNCHES = 3;
 /** How long a supervisor that lost its launcher may take to undo a launch. */
 const UNDO_TIMEOUT_MS = 5000;
@@ -66,13 +66,13 @@ const UNDO_POLL_MS = 20;
 /** After this long a process that the kernel cannot kill is reported, and waited for no more. */
 const EMPTY_TIMEOUT_MS = 60_000;
 
-/** How long `close` waits for launches and ends under way. */
+/** How long `close` waits for pending launches and terminations. */
 const CLOSE_TIMEOUT_MS = 5000;
-/** The last supervisor reports just before it leaves. */
+/** How long to wait for the last supervisor, which reports just before it exits. */
 const REMOVE_TIMEOUT_MS = 1000;
 
 interface Launching {
-  /** Aborted: it is to be no more. */
+  /** Aborted when the container is destroyed during its launch. */
   readonly cancel: AbortController;
   container?: Container | undefined;
 }
@@ -97,7 +97,7 @@ class RunningContainerizer implements LinuxContainerizer {
   readonly #launching = new Map<string, Launching>();
   readonly #running = new Map<string, Container>();
   readonly #oomGroups = new OomGroups(this.#running);
-  /** Launches and ends that are being worked on; `close` waits for them. */
+  /** Pending launches and terminations, which `close` waits for. */
   readonly #work = new Set<Promise<unknown>>();
   readonly #isolators: readonly Isolator[];
   readonly #launcher: Launcher;
@@ -202,7 +202,7 @@ class RunningContainerizer implements LinuxContainerizer {
     await Promise.all(this.#programsOf(containerId).map((id) => this.#destroy(id)));
   }
 
-  /** Itself, or those in it if it has no process. */
+  /** Returns the children of a task group container, or else the container itself. */
   #programsOf(containerId: string): readonly string[] {
     return this.#outers.find(containerId)?.inside ?? [containerId];
   }
@@ -227,7 +227,7 @@ class RunningContainerizer implements LinuxContainerizer {
     return container === undefined ? new Duplex().destroy(notRunning(containerId)) : container.dial(address);
   }
 
-  /** From its `starting` on. */
+  /** Finds a container that is running or has reached its `starting` callback. */
   #find(containerId: string): Container | undefined {
     return this.#running.get(containerId) ?? this.#launching.get(containerId)?.container;
   }
@@ -300,7 +300,7 @@ class RunningContainerizer implements LinuxContainerizer {
     return Object.assign(own, ...parts.map(withoutUndefined)) as mesos.ContainerStatus;
   }
 
-  /** With those around it. */
+  /** Returns the ContainerID with its chain of parents. */
   #idOf(containerId: string): mesos.ContainerID {
     const within = this.#running.get(containerId)?.within;
     return within === undefined
@@ -350,7 +350,7 @@ class RunningContainerizer implements LinuxContainerizer {
     if (unsupported !== undefined) refuse(`${unsupported} is not supported by this agent`);
   }
 
-  /** A launcher that dies before the program could begin costs the task nothing: the next one is asked. */
+  /** Starts the container, and retries if the launcher dies before the program could start. */
   async #start(
     spec: ContainerSpec,
     plan: LaunchPlan,
@@ -398,7 +398,7 @@ class RunningContainerizer implements LinuxContainerizer {
     if (started.kind !== 'lost') this.#adopt(container, launch.gone);
     else if (spec.joins === undefined && spec.mustBegin !== true) this.#adoptLost(container);
     else {
-      // Whoever waits for it would not know that it never came.
+      // Fail the launch: the waiting client could not otherwise learn that the program never started.
       await container.kill();
       await launch.gone;
       await this.#undo(plan);
@@ -408,15 +408,15 @@ class RunningContainerizer implements LinuxContainerizer {
   }
 
   /**
-   * Its launcher died, and whether "go" arrived before is unknown. If it did, the program needs no launcher; if not, its supervisor leaves at
-   * once, with proof that nothing ran.
+   * Watches a container whose launcher died around "go". If "go" arrived, the program runs. Otherwise the supervisor
+   * exits at once and records that nothing ran.
    */
   #adoptLost(container: Container): void {
     const { supervisorPid, supervisorStartTicks } = container.process.checkpoint;
     this.#adopt(container, this.#launcher.watch(supervisorPid, supervisorStartTicks));
   }
 
-  /** Everything that must be done before the task's first instruction; then lets it go. */
+  /** Isolates and checkpoints the container, then lets it exec. */
   async #release(
     launch: Launch,
     container: Container,
@@ -472,12 +472,12 @@ class RunningContainerizer implements LinuxContainerizer {
     );
   }
 
-  /** The supervisor has ended, with a status or without. */
+  /** Handles a supervisor's exit, with or without a status file. */
   async #onGone(container: Container): Promise<void> {
     const { containerId } = container;
     const record = this.#records.findStatus(containerId);
     if (record === undefined) await killInit(containerId, this.machine);
-    // Seldom: a supervisor removes it before it leaves.
+    // The supervisor normally removes the cgroup before it exits.
     const left = container.cgroup?.isThere() === true ? container.cgroup : undefined;
     if (record === undefined && left !== undefined) {
       const isEmpty = await left.empty(this.options.clock, EMPTY_TIMEOUT_MS);
@@ -526,25 +526,25 @@ class RunningContainerizer implements LinuxContainerizer {
     return { state: 'ended', termination };
   }
 
-  /** Also after the container around it, if it was the last one in there. */
+  /** Cleans up a container, and its task group container if it was the last child. */
   async #cleanUp(container: Pick<ContainerSpec, 'containerId' | 'within'>): Promise<void> {
     await this.#oomGroups.leave(container.containerId);
     await this.#cleanupIsolators(container.containerId);
     const outer = this.#outers.leave(container);
     if (outer === undefined) return;
     await this.#cleanupIsolators(outer.containerId);
-    // The last supervisor has done it, unless somebody killed that.
+    // The last supervisor has already removed the cgroup, unless it was killed.
     await outer.cgroup?.removeIfEmpty();
   }
 
-  /** What was prepared for containers that are no more, because an agent died, or the machine. */
+  /** Releases the resources of containers lost in an agent or host crash. */
   async #giveBackLeft(): Promise<void> {
     const isKnown = (id: string) => this.#hasProgram(id) || this.#outers.find(id) !== undefined;
     const left = this.machine.memory.containers().filter((containerId) => !isKnown(containerId));
     await Promise.all(left.map((containerId) => this.#cleanupIsolators(containerId)));
   }
 
-  /** In reverse order; one that fails does not keep the others from it. */
+  /** Runs `cleanup` in reverse order and continues after failures. */
   async #cleanupIsolators(containerId: string): Promise<void> {
     for (const isolator of [...this.#isolators].reverse())
       await isolator.cleanup(containerId).catch((error) => {

@@ -1,6 +1,6 @@
 /**
- * Takes the machine for one agent: checks that it can isolate as asked, makes the runtime directory and the cgroup
- * root, and starts the launcher, which locks both against a second agent.
+ * Initializes the host for one agent: verifies the requested isolation, creates the runtime directory and cgroup root,
+ * and starts the launcher, which locks both against other agents.
  */
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -48,7 +48,7 @@ const OTHERS_MAY_WRITE = 0o022;
 export interface Machine {
   readonly isolation: readonly IsolatorName[];
   readonly isolators: readonly Isolator[];
-  /** Of the cgroup tree, as the isolators need them. */
+  /** The cgroup controllers that the isolators need. */
   readonly controllers: readonly Controller[];
   readonly launcher: Launcher;
   readonly records: RecordStore;
@@ -61,7 +61,7 @@ export interface Machine {
   readonly cgroupRoot?: CgroupRoot | undefined;
   readonly bootId: string;
   readonly agent: { readonly uid: number; readonly gid: number };
-  /** What tasks get in place of the limits that Node gave itself. */
+  /** Default rlimits for tasks, replacing those that Node raised. */
   readonly rlimits: readonly Rlimit[];
 }
 
@@ -151,7 +151,7 @@ export async function openMachine(options: LinuxContainerizerOptions): Promise<M
   };
 }
 
-/** What this agent can give. */
+/** Returns the agent's permitted capabilities, which limit what it can grant. */
 async function readOwnCapabilities(): Promise<bigint> {
   const permitted = /^CapPrm:\s*([0-9a-f]+)$/m.exec(await readFile('/proc/self/status', 'utf8'))?.[1];
   return permitted === undefined ? ALL_CAPABILITIES : BigInt(`0x${permitted}`);
@@ -173,8 +173,8 @@ interface RootChoice<T> {
 }
 
 /**
- * The directory that was asked for, or, beside an agent that has it, one of its own below that: then as long as it is there,
- * so that an agent finds its place again whoever started first.
+ * Opens the requested cgroup root, or a private subdirectory if another agent has locked it. An existing subdirectory
+ * is always reused, so the start order of agents does not matter.
  */
 async function takeCgroupsRoot<T>(name: string, { runtimeDir, hierarchy, openRoot }: RootChoice<T>): Promise<T> {
   if (hierarchy === undefined) return openRoot(name);
@@ -189,7 +189,7 @@ async function takeCgroupsRoot<T>(name: string, { runtimeDir, hierarchy, openRoo
   }
 }
 
-/** A directory that only the agent may write; its path without symbolic links. Made if missing, for the agent alone. */
+/** Creates a private directory if needed, verifies that only the agent can write it, and returns its real path. */
 async function makePrivateDir(path: string): Promise<string> {
   await mkdir(path, { recursive: true, mode: PRIVATE_MODE });
   const { uid, mode } = await stat(path);

@@ -1,13 +1,12 @@
 /**
- * How many files a task may open. Node raises its own soft limit to the hard one while it starts, and the old one cannot
- * be asked for afterwards: bin/run.js notes it before. Programs that use select(2), or close every descriptor they could
- * have, rely on a low soft limit; those that need more raise it themselves. Pure.
+ * The open file limit of tasks. Node raises its soft limit at startup, so bin/run.js records the original. Programs
+ * that use select(2) or close all possible descriptors need a low soft limit; others can raise it. Pure.
  */
 import type { Rlimit } from './launcher/launch-plan.js';
 
 /** Set by bin/run.js to what `ulimit -Sn` said. */
 const NOTE = 'MESOCTL_OPEN_FILES';
-/** What the kernel and systemd begin with. */
+/** The default of the kernel and systemd. */
 const USUAL_SOFT_LIMIT = 1024;
 const RLIMIT_NOFILE = 7;
 
@@ -18,7 +17,7 @@ export function parseOpenFilesLimit(limits: string): number | undefined {
   return hard === undefined ? undefined : Number(hard);
 }
 
-/** What the agent was started with; undefined where the kernel tells no limits. */
+/** Returns the limit that the agent was started with, or undefined if the kernel reports none. */
 export function openFilesOfTasks(environment: NodeJS.ProcessEnv, limits: string): Rlimit | undefined {
   const hard = parseOpenFilesLimit(limits);
   if (hard === undefined || !Number.isFinite(hard)) return undefined;

@@ -1,8 +1,9 @@
 /**
- * Containers without a process, in which others live (`ContainerSpec.within` with a size). The supervisors of those make its cgroup with the
- * first and remove it with the last (supervisor/outer.c), so no launch waits for it here. This knows who is in which, and what it may use.
+ * Tracks the members and resources of task group containers, which have no process (`ContainerSpec.within` with a
+ * size). Supervisors create the cgroup with the first child and remove it with the last (supervisor/outer.c), so
+ * launches do not wait here.
  *
- * Invariant: an outer container is known from before the first launch in it until after the last end.
+ * Invariant: an outer container is tracked from before its first child launches until after its last child terminates.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Cgroup } from './cgroups/cgroup.js';
@@ -17,11 +18,11 @@ type Inner = Pick<ContainerSpec, 'containerId' | 'within'>;
 type Entering = Inner & Pick<ContainerSpec, 'sandboxDir'>;
 
 export class OuterContainer implements IsolatedContainer {
-  /** undefined: it is being launched. */
+  /** Children by id. The value is undefined during the launch. */
   readonly #inside = new Map<string, Container | undefined>();
-  /** Not all that were launched in it named the size that it has. */
+  /** Whether the cgroup may have been set up with a size other than the current one. */
   #isResized = false;
-  /** Or an earlier size could be written last. */
+  /** Serializes resizes, so that an older one cannot overwrite a newer one. */
   readonly changes = new InTurn();
 
   constructor(
@@ -43,22 +44,22 @@ export class OuterContainer implements IsolatedContainer {
     this.#inside.set(containerId, container);
   }
 
-  /** Whether nobody is left in it. */
+  /** Removes a child and returns whether none is left. */
   delete(containerId: string): boolean {
     this.#inside.delete(containerId);
     return this.#inside.size === 0;
   }
 
   /**
-   * A launch names the size as it was when it was asked for, before its files were fetched. Others may have come meanwhile, so it never
-   * shrinks by that; `update` follows once there is less to hold.
+   * Records the size from a launch. It may be stale after fetching, so it never shrinks the container; only `update`
+   * does.
    */
   expect(size: ContainerResources): void {
     this.#isResized ||= !isDeepStrictEqual(size, this.resources);
     if (!isSmaller(size.requests, this.resources.requests)) this.resources = size;
   }
 
-  /** Nobody knows what size it has by now. */
+  /** Marks the cgroup's actual size as unknown, so that `fit` rewrites it. */
   doubt(): void {
     this.#isResized = true;
   }
@@ -68,7 +69,7 @@ export class OuterContainer implements IsolatedContainer {
     this.resources = resources;
   }
 
-  /** Whoever was first in it set it up by what was known when its launch began; there is nothing to do while that holds. */
+  /** Writes the current size to the cgroup, unless the first child's setup is still correct. */
   fit(isolators: readonly Isolator[]): Promise<void> {
     return this.changes.run(() => this.#fit(isolators));
   }
@@ -78,13 +79,13 @@ export class OuterContainer implements IsolatedContainer {
     try {
       for (const isolator of isolators) await isolator.update(this, this.resources);
     } catch (error) {
-      // The last container in it has just taken it along.
+      // Ignore the error if the last child has just removed the cgroup.
       if (this.cgroup === undefined || (await this.cgroup.find('cgroup.procs')) !== undefined) throw error;
     }
   }
 }
 
-/** In something, and larger in nothing. */
+/** Whether `one` is smaller in some resource and larger in none. */
 function isSmaller(one: ContainerResources['requests'], other: ContainerResources['requests']): boolean {
   const differences = [one.cpus - other.cpus, one.memMb - other.memMb];
   return Math.min(...differences) < 0 && Math.max(...differences) <= 0;
@@ -102,12 +103,12 @@ export class OuterContainers {
     return this.#known.get(containerId);
   }
 
-  /** undefined: it stands by itself, or in one that runs. */
+  /** Returns the enclosing task group container, if any. */
   findAround({ within }: Inner): OuterContainer | undefined {
     return within?.size === undefined ? undefined : this.#known.get(within.containerId);
   }
 
-  /** Before a container is launched, or as it is found. */
+  /** Registers a child before its launch or during recovery. */
   enter({ containerId, sandboxDir, within }: Entering): void {
     if (within?.size === undefined) return;
     const { containerId: id, size } = within;
@@ -118,14 +119,14 @@ export class OuterContainers {
     this.#known.set(id, outer);
   }
 
-  /** It exists: the one around it can be looked at and changed from now on. */
+  /** Records that a child exists, so its parent's cgroup can now be read and resized. */
   async adopt(container: Container): Promise<void> {
     const outer = this.findAround(container);
     outer?.add(container.containerId, container);
     await outer?.fit(this.isolators);
   }
 
-  /** One of an earlier agent, which may have ended before it came to resize the one around it. */
+  /** Registers a recovered child. The previous agent may have exited before resizing the parent. */
   async takeOver(container: Container): Promise<void> {
     this.enter(container);
     this.findAround(container)?.doubt();
@@ -137,7 +138,7 @@ export class OuterContainers {
     await outer.fit(this.isolators);
   }
 
-  /** After its end, or when its launch has failed. Returns the outer one if that is over with it. */
+  /** Removes a terminated or failed child. Returns the parent if it is now empty. */
   leave(inner: Inner): OuterContainer | undefined {
     const outer = this.findAround(inner);
     if (outer === undefined || !outer.delete(inner.containerId)) return undefined;

@@ -1,8 +1,8 @@
-/** What the programs of one container may do, put together of what isolators say. Pure. */
+/** Merges the isolators' privilege restrictions for a container. Pure. */
 import type { LaunchContribution } from './isolators/isolator.js';
 import type { Privileges } from './launcher/launch-plan.js';
 
-/** `usualBound`: the capabilities that programs can have where no isolator says it. undefined: nothing is limited. */
+/** Returns undefined if nothing is restricted. `usualBound` is the bounding set if no isolator specifies one. */
 export function privilegesOf(contributions: readonly LaunchContribution[], usualBound: bigint): Privileges | undefined {
   const parts = contributions.flatMap(({ privileges }) => privileges ?? []);
   if (parts.length === 0) return undefined;

@@ -1,6 +1,6 @@
 /**
- * Facts about processes from /proc. A process may end between any two reads: one that is gone counts as nothing.
- * A pid alone never names a process, since the kernel uses numbers again; start ticks or the parent make it certain.
+ * Reads process information from /proc. A process that exits between reads is treated as absent. Pids are reused, so a
+ * process is identified by its pid plus its start time or parent.
  */
 import { readFileSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
@@ -9,7 +9,7 @@ import { pageBytes } from '../base/system/page-size.js';
 
 /** USER_HZ, which every Linux architecture that Node runs on fixes at 100. */
 const TICKS_PER_SEC = 100;
-/** About a millisecond of reading. */
+/** Processes to read per event-loop tick, which takes about 1 ms. */
 const READ_AT_ONCE = 64;
 /** Set by supervisor/init.c. */
 const INIT_NAME = 'mesoctl-init';
@@ -64,15 +64,15 @@ export async function isNamespaceInit(pid: number): Promise<boolean> {
   return ids.length > 1 && ids.at(-1) === 1;
 }
 
-/** Its pid in each pid namespace that has it, from ours to its own; empty: it has ended. */
+/** Returns a process's pid in each namespace, outermost first. Empty if it has exited. */
 export async function findNamespacePids(pid: number): Promise<readonly number[]> {
   const status = (await findText(`/proc/${pid}/status`)) ?? '';
   return /^NSpid:\s+(.*)$/m.exec(status)?.[1]?.split(/\s+/).map(Number) ?? [];
 }
 
 /**
- * All descendants of `rootPid`, without it, from the parent that each process names. The lists of children in /proc are
- * no help: each is of one thread only, and the kernel leaves some out while others end (proc(5)).
+ * Finds the descendants of `rootPid` by parent pid. The `children` files in /proc are per thread and can omit entries
+ * while processes exit (proc(5)).
  */
 export async function findDescendants(rootPid: number): Promise<ReadonlyMap<number, ProcessStat>> {
   return descendantsOf(rootPid, await lookAtAll());
@@ -94,8 +94,8 @@ let lastLook: Promise<unknown> = Promise.resolve();
 let nextLook: Look | undefined;
 
 /**
- * One look at the machine serves all who ask before it begins, never those who ask later: a signal must reach what was there when it
- * was sent.
+ * Scans all processes. Callers share a scan only if it has not started, because a signal must reach every process that
+ * existed when it was sent.
  */
 function lookAtAll(): Look {
   if (nextLook !== undefined) return nextLook;
@@ -108,7 +108,7 @@ function lookAtAll(): Look {
   return look;
 }
 
-/** All processes of the machine, as many at a time as may be read at once: others have their turn in between. */
+/** Yields all pids in batches, returning to the event loop between batches. */
 export async function* processesInTurns(): AsyncGenerator<readonly number[]> {
   const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name)).map(Number);
   for (let at = 0; at < pids.length; at += READ_AT_ONCE) {
@@ -124,7 +124,7 @@ async function scanProcesses(): Promise<ReadonlyMap<number, ProcessStat>> {
       const stat = findStat(pid);
       if (stat !== undefined) found.set(pid, stat);
     }
-  // One whose parent ended before it was looked at has another parent by now.
+  // Reread processes whose parent exited during the scan, because they were reparented.
   for (const [pid, { parentPid }] of found) {
     if (parentPid === 0 || found.has(parentPid)) continue;
     const stat = findStat(pid);

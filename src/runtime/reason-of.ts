@@ -1,4 +1,4 @@
-/** What the system says, for people. Pure. */
+/** Human-readable descriptions of system errors. Pure. */
 import { messageOf } from '../base/error.js';
 
 const REASON_OF_ERRNO: Readonly<Record<string, string>> = {
@@ -7,7 +7,7 @@ const REASON_OF_ERRNO: Readonly<Record<string, string>> = {
   EACCES: 'permission denied',
   ENOENT: 'there is no such file',
   EISDIR: 'there is a directory of that name',
-  // Whoever unpacks follows no link.
+  // Extraction does not follow symbolic links.
   ENOTDIR: 'a file or a link is in the place of a directory',
   ELOOP: 'a file or a link is in the place of a directory',
   ECONNREFUSED: 'connection refused',
@@ -16,7 +16,7 @@ const REASON_OF_ERRNO: Readonly<Record<string, string>> = {
   EAI_AGAIN: 'the name of the host cannot be resolved now',
 };
 
-/** What the system says, without the call and the path, which mean nothing to who reads it. */
+/** Describes a system error without its system call and path. */
 export function reasonOf(error: unknown): string {
   const { code } = error as NodeJS.ErrnoException;
   const known = code === undefined ? undefined : REASON_OF_ERRNO[code];

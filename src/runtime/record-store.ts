@@ -14,7 +14,7 @@ import { type ContainerRecord, type ContainerStatusRecord, findContainerRecord, 
 
 const KEPT_MS = 10_000;
 const SWEEP_INTERVAL_MS = 2000;
-/** Removed in one turn: well below a millisecond of work. */
+/** Records to remove per event-loop tick, which takes well under 1 ms. */
 const SWEPT_AT_ONCE = 4;
 /** What a supervisor leaves in a record (supervisor/record.c). */
 const RECORD_FILES = ['container', 'status'];
@@ -24,7 +24,7 @@ export class RecordStore {
   readonly #timer: NodeJS.Timeout;
   #sweeping: Promise<void> = Promise.resolve();
 
-  /** `dir` exists. */
+  /** `dir` must exist. */
   constructor(
     readonly dir: string,
     private readonly clock: Clock,
@@ -51,7 +51,7 @@ export class RecordStore {
     return status && withoutSurvivedKills(status, this.path(containerId));
   }
 
-  /** The end was reported; the record may go before long. */
+  /** Schedules the record's removal after its termination was reported. */
   expire(containerId: string): void {
     this.#expired.push({ containerId, atMs: this.clock.now().monotonicMs + KEPT_MS });
   }
@@ -60,7 +60,7 @@ export class RecordStore {
     await rm(this.path(containerId), { recursive: true, force: true });
   }
 
-  /** What has not been removed by now is an orphan for the next agent, which removes it. */
+  /** Stops sweeping. The next agent removes the remaining records as orphans. */
   close(): void {
     clearInterval(this.#timer);
   }
@@ -77,7 +77,10 @@ export class RecordStore {
   }
 }
 
-/** An ordinary record: three calls at once instead of a dozen by way of the thread pool. False: something else is in it. */
+/**
+ * Removes a standard record with three synchronous calls instead of a dozen in the thread pool. Returns false if it has
+ * other files.
+ */
 function tryRemove(path: string): boolean {
   try {
     for (const name of RECORD_FILES) unlinkSync(join(path, name));

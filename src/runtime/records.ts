@@ -22,31 +22,31 @@ export interface ContainerRecord {
   readonly cgroup?: string | undefined;
 }
 
-/** Counters of the memory controller at the end; sizes as seen when the kernel killed, if it did. */
+/** Final memory controller counters. After an OOM kill, the sizes are from the time of the kill. */
 export interface MemoryRecord {
   readonly oom: number;
   readonly oomKill: number;
-  /** Infinity: none. */
+  /** Infinity means unlimited. */
   readonly limitBytes: number;
-  /** undefined: the kernel does not tell (before 5.19). */
+  /** Undefined before Linux 5.19. */
   readonly peakBytes?: number | undefined;
   readonly anonBytes: number;
   readonly fileBytes: number;
   readonly kernelBytes: number;
-  /** All of this is of the container around it, whose limit it died of. */
+  /** True if the values describe the parent container, whose limit caused the kill. */
   readonly isShared?: boolean | undefined;
 }
 
 /** The `status` file. */
 export interface ContainerStatusRecord {
-  /** False: the launch was given up before the task's first instruction. */
+  /** False if the launch was aborted before the task's first instruction. */
   readonly launched: boolean;
   /** Raw wait(2) status. */
   readonly waitStatus: number;
   readonly startedAtMs: number;
   readonly finishedAtMs: number;
   readonly cpuTimeMs: number;
-  /** undefined: the task was killed together with its init, which alone could tell. */
+  /** Peak RSS. Undefined if init, which measures it, was killed together with the task. */
   readonly maxRssKb?: number | undefined;
   readonly memory?: MemoryRecord | undefined;
   /** True if a fork or a new thread failed because of pids.max. */
@@ -148,7 +148,10 @@ export function findContainerRecord(recordDir: string): ContainerRecord | undefi
   return find(join(recordDir, 'container'), parseContainerRecord);
 }
 
-/** Of a container that runs (FIELD_PRIVILEGES in supervisor/protocol.h); undefined: its programs are not limited. */
+/**
+ * Returns a running container's encoded privileges (FIELD_PRIVILEGES in supervisor/protocol.h), or undefined if it is
+ * unrestricted.
+ */
 export function findPrivileges(recordDir: string): Buffer | undefined {
   try {
     return readFileSync(join(recordDir, 'privileges'));

@@ -1,7 +1,6 @@
 /**
- * What became of containers while no agent looked. A container that ended has its status file; one whose supervisor
- * was killed has none and was killed with it; one that no checkpoint knows is destroyed. Nothing here trusts a pid
- * without its start time.
+ * Recovers containers after an agent restart. A terminated container has a status file, unless it died with a killed
+ * supervisor. Containers missing from the checkpoint are destroyed. Pids are always verified by start time.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { messageOf } from '../base/error.js';
@@ -20,7 +19,7 @@ const EMPTY_TIMEOUT_MS = 10_000;
 
 type Surroundings = Pick<LinuxContainerizerOptions, 'clock' | 'logger'>;
 
-/** The end of a container whose supervisor does not live any more; what it left in its cgroup is killed first. */
+/** Returns the termination of a container whose supervisor has exited, after killing any remaining processes. */
 export async function findEnded(
   checkpoint: ContainerCheckpoint,
   isThisBoot: boolean,
@@ -39,7 +38,10 @@ export async function findEnded(
   return isThisBoot && hadRecord ? killedTermination(containerId, memory) : unknownTermination(containerId);
 }
 
-/** Init dies with its supervisor; this is for the moment in between, and for an image's process 1 that has changed its user. */
+/**
+ * Kills an init that outlived its supervisor: either briefly, or because an image's pid 1 changed its user and lost
+ * PDEATHSIG.
+ */
 export async function killInit(containerId: string, machine: Machine): Promise<void> {
   const record = machine.records.findContainer(containerId);
   if (record === undefined || record.bootId !== machine.bootId) return;
@@ -47,7 +49,7 @@ export async function killInit(containerId: string, machine: Machine): Promise<v
     try {
       await killInitProcess(record.initPid, record.cgroup !== undefined);
     } catch {
-      // It ended in between.
+      // The process has already exited.
     }
   }
 }
@@ -58,7 +60,7 @@ async function removeCgroup(cgroup: Cgroup | undefined, containerId: string, { l
   });
 }
 
-/** Destroys every container of this agent that is not in `known`, and what nobody keeps any more; removes what it left. */
+/** Destroys and cleans up this agent's containers that are not in `known`, and those that no agent owns. */
 export async function destroyOrphans(
   known: ReadonlySet<string>,
   machine: Machine,
@@ -76,7 +78,7 @@ export async function destroyOrphans(
   const orphans = [...new Set([...ours, ...left.keys()])].filter((containerId) => !known.has(containerId));
   await Promise.all(
     orphans.map(async (containerId) => {
-      // Of one that had ended in good order only its record is left.
+      // Do not log a container that terminated cleanly and left only its record.
       if (left.has(containerId) || machine.records.findStatus(containerId) === undefined)
         surroundings.logger.info({ containerId }, 'destroying a container that no checkpoint knows');
       await destroyOrphan(containerId, left.get(containerId), machine, surroundings);
@@ -84,7 +86,7 @@ export async function destroyOrphans(
   );
 }
 
-/** The cgroups of nobody's containers. One that has no process of its own is somebody's as long as one in it is. */
+/** Returns orphaned cgroups. A task group's cgroup is not orphaned while any child has an owner. */
 async function findLeft(
   root: CgroupRoot,
   known: ReadonlySet<string>,
@@ -113,7 +115,7 @@ async function destroyOrphan(
   await killInit(containerId, machine);
   const isEmpty = (await cgroup?.empty(surroundings.clock, EMPTY_TIMEOUT_MS)) ?? true;
   if (!isEmpty) surroundings.logger.error({ containerId }, 'processes of an orphan cannot be killed');
-  // Its supervisor sees the end, writes a status and leaves: only then may its directory go.
+  // Wait for the supervisor to write its status and exit before removing the record.
   if (record !== undefined && record.bootId === machine.bootId)
     await Promise.race([
       machine.launcher.watch(record.supervisorPid, record.supervisorStartTicks),

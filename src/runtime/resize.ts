@@ -1,6 +1,6 @@
 /**
- * Somebody wants a running container to have more or less than before. Less comes first and from the inside: it is refused where it is in use, and
- * nothing has changed then. More comes from the outside, so that no container has more than the one around it.
+ * Resizes running containers. Shrinking comes first, innermost first, and fails without changes if usage is too high.
+ * Growing goes outermost first, so that a child never exceeds its parent.
  */
 import type { Container } from './container.js';
 import type { ContainerResources, Isolator } from './isolators/isolator.js';
@@ -11,7 +11,7 @@ interface Resized {
   readonly size: ContainerResources;
 }
 
-/** `resized`: the innermost first. `isTrial`: only whether it could be. */
+/** `resized` lists the innermost container first. `isTrial` requests a dry run. */
 export async function resizeAll(
   isolators: readonly Isolator[],
   resized: readonly Resized[],
@@ -24,7 +24,7 @@ export async function resizeAll(
   }
   const changes = resized.map((one) => ({ ...one, before: one.container.resources }));
   const outermostFirst = [...changes].reverse();
-  // Whoever is launched next counts on it.
+  // Record the sizes first, because concurrent launches read them.
   for (const { container, size } of changes) container.resources = size;
   try {
     for (const { container, size } of changes) for (const isolator of isolators) await isolator.shrink(container, size);
@@ -36,7 +36,7 @@ export async function resizeAll(
   }
 }
 
-/** As far as that goes: it may have ended meanwhile. A size that it was given later stays. */
+/** Rolls back a resize unless a newer size was set. Best effort, as the container may have terminated. */
 async function restore(
   isolators: readonly Isolator[],
   { before, container, size }: Resized & { readonly before: ContainerResources | undefined },

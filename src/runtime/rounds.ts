@@ -1,14 +1,11 @@
-/**
- * Looks at containers again and again, as long as there are any. Invariant: of the time that passes at most a tenth is spent on it, however much there
- * is to see.
- */
+/** Polls periodically while there are containers. Invariant: polling takes at most a tenth of the elapsed time. */
 import { timerDelay } from '../base/timer-delay.js';
 
 const REST_FACTOR = 9;
 
 export interface RoundsOptions {
   readonly intervalMs: number;
-  /** Never rejects. */
+  /** Performs one poll. Must not reject. */
   look(): Promise<void>;
   isNeeded(): boolean;
 }
@@ -20,12 +17,12 @@ export class Rounds {
 
   constructor(private readonly options: RoundsOptions) {}
 
-  /** From now on it is needed; it may have been before. */
+  /** Starts polling if it is not already active. */
   begin(): void {
     if (this.#timer === undefined && this.#look === undefined && !this.#isClosed) this.#wait(this.options.intervalMs);
   }
 
-  /** Resolves when the last look is over. */
+  /** Stops polling and waits for the current poll. */
   async close(): Promise<void> {
     this.#isClosed = true;
     clearTimeout(this.#timer);

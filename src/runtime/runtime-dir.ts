@@ -1,10 +1,9 @@
 /**
- * Decides where an agent keeps the records of its containers: in memory where that is safe, else in its work directory.
- * A record only tells about containers of this boot, so it has to survive every process but not the machine; in memory
- * its files cost neither a flush nor an inode of the disk.
+ * Chooses the directory for container records: a tmpfs if that is safe, otherwise the work directory. Records must
+ * survive processes but not reboots, and on tmpfs they cost no flush or disk inode.
  *
- * Invariant: `<work dir>/runtime` is the one name of the place, across restarts: a directory, or a link to the directory
- * in memory. A directory stays where it is, since the containers it tells about may still run.
+ * Invariant: `<work dir>/runtime` always names the location, as a directory or a symbolic link. An existing directory
+ * is never moved, because its containers may still run.
  */
 import { createHash } from 'node:crypto';
 import {
@@ -32,13 +31,13 @@ const OTHERS_MAY_WRITE = 0o022;
 const TMPFS_MAGIC = 0x01021994;
 /** Some ten thousand records; a smaller file system, such as /dev/shm of many containers, is meant for other things. */
 const MIN_FREE_BYTES = 256 * 1024 * 1024;
-/** Emptied at boot, writable by root, not cleaned up by anybody meanwhile. */
+/** Directories that root can write and that are cleared only at boot. */
 const VOLATILE_ROOTS = ['/run', '/dev/shm'];
 
 export interface RuntimeDirOptions {
   /** Where to look for a file system in memory; for tests. */
   readonly roots?: readonly string[] | undefined;
-  /** The agent has no containers that it knows of: it needs no records but those that its work directory made itself. */
+  /** True if the agent has no checkpointed containers, so records copied from another work directory can be dropped. */
   readonly isNew?: boolean | undefined;
 }
 
@@ -61,7 +60,7 @@ export function openRuntimeDir(workDir: string, options: RuntimeDirOptions = {})
   }
 }
 
-/** Removes what is outside of a work directory that is about to be removed itself. No agent uses it any more. */
+/** Removes the tmpfs directory of an unused work directory that is about to be deleted. */
 export function removeRuntimeDir(workDir: string): void {
   const path = join(workDir, LINK);
   if (lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() !== true) return;
@@ -70,8 +69,8 @@ export function removeRuntimeDir(workDir: string): void {
 }
 
 /**
- * In a copy of a work directory the records are those of the other agent, or lead there: it would take them from it, and end its
- * tasks, which no checkpoint of ours knows. One that was moved is itself and ends them as orphans.
+ * Drops the records, or the link to them, from a copied work directory. Otherwise this agent would kill the original
+ * agent's tasks as orphans. A moved work directory keeps its records.
  */
 function leaveToOthers(path: string, workDir: string): void {
   const found = lstatSync(path, { throwIfNoEntry: false });
@@ -91,7 +90,7 @@ function originsOf(runtimeDir: string): readonly string[] {
   return sandboxes.flatMap((sandbox) => sandbox?.split('/slaves/')[0] ?? []);
 }
 
-/** There, and not this directory by another name. */
+/** Whether `origin` exists and is a different directory from `workDir`. */
 function isOther(origin: string, workDir: string): boolean {
   const there = statSync(origin, { throwIfNoEntry: false });
   const here = statSync(workDir);
@@ -99,8 +98,8 @@ function isOther(origin: string, workDir: string): boolean {
 }
 
 /**
- * A copy of a work directory leads to the records of the one that it was copied from. While that one's agent runs, the copy cannot be
- * used, and whoever made it must hear why. Returns the error to throw.
+ * Returns a clearer error if the lock failed because the work directory is a copy of a running agent's. Returns other
+ * errors unchanged.
  */
 export function explainCopy(error: unknown, workDir: string): unknown {
   const path = join(workDir, LINK);
@@ -114,7 +113,7 @@ export function explainCopy(error: unknown, workDir: string): unknown {
   });
 }
 
-/** After a boot the link leads to nothing, and nothing is missed. */
+/** Follows the link. After a reboot the target is recreated, and its old records are not needed. */
 function reopen(path: string): string {
   const target = readlinkSync(path);
   try {
@@ -123,14 +122,14 @@ function reopen(path: string): string {
     mkdirSync(target, { mode: PRIVATE_MODE });
     return target;
   } catch {
-    // It cannot be had any more. Not half of the records here and half there: the link goes.
+    // The tmpfs is unavailable. Replace the link, so that records are never split between two locations.
     rmSync(path);
     mkdirSync(path, { mode: PRIVATE_MODE });
     return path;
   }
 }
 
-/** In one step, so that an agent that is killed here finds the link or nothing. */
+/** Creates the symbolic link atomically. */
 function link(path: string, target: string): string {
   const fresh = `${path}.new`;
   rmSync(fresh, { force: true });
@@ -139,7 +138,7 @@ function link(path: string, target: string): string {
   return target;
 }
 
-/** Of this very work directory, not of another one that has its path in another mount namespace. */
+/** Derives a name from the work directory's path and inode, as the path alone is ambiguous across mount namespaces. */
 function nameOf(workDir: string): string {
   const { dev, ino } = statSync(workDir);
   return createHash('sha256').update(`${dev}:${ino}:${workDir}`).digest('hex').slice(0, 16);
@@ -157,7 +156,7 @@ function makeVolatile(workDir: string, roots: readonly string[]): string | undef
   return undefined;
 }
 
-/** Bytes; undefined: what is written there does not stay in memory, or nothing can be. */
+/** Returns the free bytes of a tmpfs, or undefined if the directory is inaccessible or not on one. */
 export function freeInMemory(directory: string): number | undefined {
   try {
     const { type, bavail, bsize } = statfsSync(directory);
@@ -167,12 +166,15 @@ export function freeInMemory(directory: string): number | undefined {
   }
 }
 
-/** A directory, not a link, that only its owner may write, and we are that; made if missing. Anybody may write /dev/shm. */
+/**
+ * Creates the directory if needed, and returns whether it is a real directory that only this user can write. /dev/shm
+ * is world-writable.
+ */
 export function isOwn(path: string, mode: number): boolean {
   try {
     mkdirSync(path, { mode });
   } catch {
-    // Probably there already; what it is decides.
+    // It probably exists already, and is checked below.
   }
   const found = lstatSync(path, { throwIfNoEntry: false });
   return found?.isDirectory() === true && found.uid === process.geteuid?.() && (found.mode & OTHERS_MAY_WRITE) === 0;

@@ -1,4 +1,4 @@
-/** Where the compiled supervisor lies: in dist/supervisor below the package, by the kind of processor, from source and from dist alike. */
+/** Locates the supervisor in dist/supervisor/ARCH, whether running from src or dist. */
 import { accessSync, constants, existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { isSea } from 'node:sea';
@@ -28,7 +28,7 @@ export function getSupervisorPath(): string {
   }
 }
 
-/** What gives a supervisor to who has none: a checkout compiles it, a release brings it. */
+/** Suggests how to obtain the supervisor: compile it in a checkout, or reinstall a release. */
 export function waysToSupervisor(): readonly string[] {
   return existsSync(join(ROOT, 'src/runtime/supervisor/supervisor.c'))
     ? ['apt-get install gcc libc6-dev', 'npm run build']

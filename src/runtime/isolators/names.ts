@@ -1,5 +1,5 @@
 /**
- * The names that --isolation takes: ours, the aliases of Mesos, and those of Mesos that a later version brings. Pure.
+ * The values of --isolation: mesoctl's isolators, Mesos aliases, and Mesos isolators that are not implemented. Pure.
  * See docs/protocol.md#isolators.
  */
 import { type Rejection, reject } from '../../base/rejection.js';
@@ -35,8 +35,8 @@ export const ISOLATORS = [
 export type IsolatorName = (typeof ISOLATORS)[number];
 
 /**
- * Always there, because they do something only for containers that ask for it. --isolation may name them, as it had to in Mesos, with others that
- * are a part of them here.
+ * Isolators that are always enabled, because they only affect containers that request them. --isolation accepts their
+ * names for compatibility with Mesos.
  */
 const BUILT_IN = [
   'filesystem/linux',
@@ -52,7 +52,7 @@ const BUILT_IN = [
 
 export type BuiltInIsolator = (typeof BUILT_IN)[number];
 
-/** Stands for the strongest that the machine offers (choose-isolation.ts); others may be named beside it. */
+/** Selects the strongest available isolation (`choose-isolation.ts`). It can be combined with other names. */
 export const AUTO_ISOLATION = 'auto';
 
 export const DEFAULT_ISOLATION: readonly IsolatorName[] = [
@@ -88,7 +88,7 @@ const LATER: ReadonlySet<string> = new Set([
   'volume/csi',
 ]);
 
-/** What one isolator cannot do without another, because it would isolate in name only. */
+/** Dependencies between isolators. Without `other`, the isolator would be ineffective. */
 const NEEDS: Readonly<Partial<Record<IsolatorName, { readonly other: IsolatorName; readonly why: string }>>> = {
   'namespaces/pid': { other: 'namespaces/mnt', why: 'tasks would see the processes of the host in /proc' },
   'namespaces/ipc': { other: 'namespaces/mnt', why: 'tasks would share /dev/shm with the host' },
@@ -100,7 +100,10 @@ function isIsolatorName(name: string): name is IsolatorName {
   return ISOLATORS.some((known) => known === name);
 }
 
-/** Reads --isolation: aliases replaced, checked, in the order in which they prepare. `auto`: what that comes to, if it is among them. */
+/**
+ * Parses --isolation: expands aliases, validates, and sorts into preparation order. `auto` is the expansion of the name
+ * "auto".
+ */
 export function parseIsolation(
   names: readonly string[],
   auto: readonly IsolatorName[] = DEFAULT_ISOLATION,

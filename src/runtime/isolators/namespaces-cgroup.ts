@@ -1,7 +1,6 @@
 /**
- * namespaces/cgroup: a task sees its own cgroup as the root, and at the usual place, so that run-times which size
- * themselves by /sys/fs/cgroup find the limits of the container and not those of the machine. One that has only the limits of the container
- * around it sees that one's.
+ * namespaces/cgroup: mounts the task's cgroup as the cgroup root, so that runtimes that read /sys/fs/cgroup see the
+ * container's limits. A task that shares its parent's limits sees the parent's cgroup.
  */
 import { resolve } from 'node:path';
 import type { ContainerSpec } from '../containerizer.js';
@@ -12,13 +11,13 @@ import { hostPathOf } from '../volumes/host-path.js';
 import { CLONE_NEWCGROUP, MS_BIND, MS_NODEV, MS_NOEXEC, MS_NOSUID, MS_RDONLY } from './clone-flags.js';
 import { type Isolator, isolator } from './isolator.js';
 
-/** Where a root file system of its own has it, whatever the machine does. */
+/** The cgroup mount point in a container with an image, regardless of the host's. */
 const USUAL_PLACE = '/sys/fs/cgroup';
 
 /**
- * `target`: where cgroup v2 is mounted. undefined where containers have no cgroup: then there is nothing to show.
- * `unmounts`: mounts of v1 in which a task could not find its own cgroup. A JVM throws when it looks there, and it takes the first mount that is
- * listed, so another one on top would not do.
+ * `target` is the cgroup v2 mount point, or undefined without cgroups. `unmounts` lists the v1 mounts in which a task
+ * cannot find its cgroup. They make a JVM throw, and covering them does not help, because it uses the first listed
+ * mount.
  */
 export function namespacesCgroup(target: string | undefined, unmounts: readonly string[] = []): Isolator {
   return isolator('namespaces/cgroup', {
@@ -36,7 +35,7 @@ export function namespacesCgroup(target: string | undefined, unmounts: readonly 
   });
 }
 
-/** Volumes are made of what is left, and one for a task that watches the machine would be empty. */
+/** Whether a host volume overlaps `mount`. Such a mount must stay, or a monitoring task would get an empty volume. */
 function isAskedFor({ containerInfo }: ContainerSpec, mount: string): boolean {
   const sources = (containerInfo?.volumes ?? [])
     .flatMap((volume) => hostPathOf(volume) ?? [])

@@ -1,6 +1,6 @@
 /**
- * namespaces/ipc: System V IPC, POSIX message queues and /dev/shm of a task's own, unless it asks for those of the machine. As in Mesos, but that all
- * three are its own also without a word from it.
+ * namespaces/ipc: gives a task private System V IPC, POSIX message queues and /dev/shm, unless it requests the host's.
+ * Unlike in Mesos, all three are private by default.
  */
 import { existsSync } from 'node:fs';
 import type { ContainerSpec } from '../containerizer.js';
@@ -10,9 +10,9 @@ import { CLONE_NEWIPC, MS_BIND, MS_NODEV, MS_NOEXEC, MS_NOSUID } from './clone-f
 import { type Isolator, isolator, type LaunchContribution, refusal } from './isolator.js';
 
 export interface IpcSettings {
-  /** Of /dev/shm, of containers that do not say it; undefined: half of the machine's memory. */
+  /** Default size of /dev/shm. Undefined means half of the host's memory. */
   readonly defaultShmSizeBytes?: number | undefined;
-  /** No container has the IPC of the machine. */
+  /** Forbids sharing the host's IPC namespace. */
   readonly disallowsAgentIpc?: boolean | undefined;
 }
 
@@ -42,7 +42,7 @@ export function namespacesIpc(settings: IpcSettings): Isolator {
 export function ownMemory({ containerInfo, docker }: ContainerSpec, { defaultShmSizeBytes }: IpcSettings): MountStep {
   const { ipc_mode: mode, shm_size: asked } = containerInfo?.linux_info ?? {};
   if (asked !== undefined && mode !== 'PRIVATE') throw refusal('linux_info.shm_size needs ipc_mode PRIVATE');
-  // The kernel would take it for no limit.
+  // tmpfs treats size 0 as unlimited.
   if (asked === 0) throw refusal('linux_info.shm_size must be above 0');
   const defaultBytes = docker?.shmSizeBytes ?? defaultShmSizeBytes ?? (docker && DOCKER_SHM_BYTES);
   const bytes = asked === undefined ? defaultBytes : asked * MIB;

@@ -1,7 +1,6 @@
 /**
- * namespaces/mnt: mounts of a task stay its own, and directories of the agent are hidden behind empty read-only ones,
- * so that a task which is not root can neither read nor write them. With a root file system of its own a task sees none of those directories, but
- * for volumes.
+ * namespaces/mnt: keeps a task's mounts private, and masks the agent's directories with empty read-only mounts, so that
+ * non-root tasks cannot access them. For a task with an image, the masks apply to its host volumes.
  */
 import { MesoError } from '../../base/error.js';
 import type { MountStep } from '../launcher/launch-plan.js';

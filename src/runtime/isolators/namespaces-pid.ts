@@ -1,13 +1,13 @@
 /**
- * namespaces/pid: a task sees and signals only its own processes, through a /proc of its own; and when the first
- * process dies the kernel kills the rest. One that asks for it has the processes of the machine instead.
+ * namespaces/pid: a task gets its own /proc and can see and signal only its own processes, unless it requests the
+ * host's pid namespace. When its first process exits, the kernel kills the rest.
  */
 import { CLONE_NEWPID, MS_BIND, MS_NODEV, MS_NOEXEC, MS_NOSUID, MS_RDONLY, MS_REMOUNT } from './clone-flags.js';
 import { hiddenBelow } from './filesystem-linux.js';
 import { type Isolator, isolator, refusal } from './isolator.js';
 
 export interface PidSettings {
-  /** No container sees the processes of the machine. */
+  /** Forbids sharing the host's pid namespace. */
   readonly disallowsAgentPids?: boolean | undefined;
 }
 
@@ -22,7 +22,7 @@ export function namespacesPid({ disallowsAgentPids }: PidSettings): Isolator {
         return { cloneFlags: CLONE_NEWPID, mounts: [own], hiding };
       if (disallowsAgentPids === true)
         throw refusal('--disallow-sharing-agent-pid-namespace of this agent forbids linux_info.share_pid_namespace');
-      // Nothing else would tell its processes from the others.
+      // Without a pid namespace, only a cgroup can identify the container's processes.
       if (cgroups === undefined) throw refusal('linux_info.share_pid_namespace needs an agent with cgroups (v2)');
       return { mounts: root === undefined ? [] : [own], hiding };
     },

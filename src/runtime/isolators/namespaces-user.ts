@@ -1,5 +1,6 @@
 /**
- * namespaces/user: root in a container is nobody outside, and an agent without root may make the other namespaces. Who is who: user-map.ts.
+ * namespaces/user: makes a container's root unprivileged on the host, and lets a rootless agent create the other
+ * namespaces. See `user-map.ts` for the id mapping.
  */
 import { CLONE_NEWUSER } from './clone-flags.js';
 import { type Isolator, isolator } from './isolator.js';

@@ -1,4 +1,4 @@
-/** namespaces/uts: a host name of the task's own; the machine's until it asks for another. */
+/** namespaces/uts: gives a task its own hostname, which defaults to the host's. */
 import { MesoError } from '../../base/error.js';
 import { MAX_HOSTNAME_BYTES } from '../effective-task.js';
 import { hostnameOf } from '../support.js';
@@ -15,7 +15,7 @@ export function namespacesUts(): Isolator {
   });
 }
 
-/** Throws LAUNCH_FAILED for what the kernel does not take. */
+/** Throws LAUNCH_FAILED if the hostname is too long for the kernel. */
 export function checkHostname(hostname: string | undefined): void {
   if (hostname !== undefined && Buffer.byteLength(hostname) > MAX_HOSTNAME_BYTES)
     throw new MesoError('LAUNCH_FAILED', `the host name is longer than ${MAX_HOSTNAME_BYTES} bytes: ${hostname}`);

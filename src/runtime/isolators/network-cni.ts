@@ -1,6 +1,6 @@
 /**
- * network/cni: the networks that containers ask for by name, and the files by which programs find names. Who asks for none has the network of the
- * machine, or of the container around it. Tasks in one network find each other by host name, name and id.
+ * network/cni: attaches containers to named networks and provides their name resolution files. Other containers use the
+ * host's or their parent's network. Tasks on one network resolve each other by hostname, name and id.
  */
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
@@ -35,7 +35,7 @@ import { checkHostname } from './namespaces-uts.js';
 
 export interface NetworkSettings {
   readonly containers: ContainerNetworks;
-  /** For what is mounted in containers; of this agent alone. */
+  /** This agent's private directory for files that are mounted into containers. */
   readonly directory: string;
   readonly clock: Clock;
 }
@@ -48,7 +48,10 @@ type TextFile = readonly [path: string, text: string];
 
 const READ_ONLY = MS_BIND | MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC;
 
-/** `settings` undefined: all containers use the host's network. `hasMounts`: every container has mounts of its own. */
+/**
+ * Without `settings`, all containers use the host's network. `hasMounts` is true if every container has a mount
+ * namespace.
+ */
 export function networkCni(
   settings: NetworkSettings | RootlessNetworkSettings | undefined,
   hasMounts: boolean,
@@ -70,7 +73,7 @@ export function networkCni(
     },
     usage: async ({ containerId, initPids: [pid] }) => (pid === undefined ? {} : (own?.usage(containerId, pid) ?? {})),
     recover: async ({ containerId }) => {
-      // One after the other: plugins are slow, and launches come first. Nobody waits for the verdict.
+      // Check sequentially in the background: plugins are slow, and launches have priority.
       checked = checked.then(() => settings?.containers.check(containerId));
     },
     status: async ({ containerId }) => own?.status(containerId) ?? {},
@@ -137,7 +140,7 @@ function mountFiles(directory: string, files: readonly TextFile[]): readonly Mou
     });
 }
 
-/** Empty: it has what is around it. */
+/** Returns the requested networks. Empty means the parent's or the host's network. */
 function askedFor({ containerInfo, within }: ContainerSpec): readonly mesos.NetworkInfo[] {
   const own = namedNetworks(containerInfo);
   return own.length > 0 || within?.size === undefined ? own : (within.networkInfos ?? []);
@@ -155,7 +158,7 @@ class OwnNetworks {
     this.#hosts = new NetworkHosts(join(directory, 'hosts'), members, clock);
   }
 
-  /** undefined: it has the network of the machine. */
+  /** Returns the container's network membership, or undefined on the host's network. */
   userOf(spec: ContainerSpec, asked: readonly mesos.NetworkInfo[]): NetworkUser | undefined {
     const { containerId, within } = spec;
     const isOwn = namedNetworks(spec.containerInfo).length > 0;
@@ -194,7 +197,7 @@ class OwnNetworks {
     return interfaces.length === 0 ? {} : { network_infos: interfaces.map(infoOf) };
   }
 
-  /** Of those that share a network only its owner tells, or it would count twice. */
+  /** Returns traffic statistics. Only a shared network's owner reports them, to avoid double counting. */
   async usage(containerId: string, pid: number): Promise<Partial<mesos.ResourceStatistics>> {
     if (this.#containers.ownerOf(containerId) !== containerId) return {};
     return trafficOf(await readFile(`/proc/${pid}/net/dev`, 'utf8'));
@@ -217,7 +220,7 @@ function memberOf({ containerId, names }: NetworkUser, interfaces: readonly OwnI
   return { containerId, names: hostNames(names), addresses };
 }
 
-/** Programs made for Mesos take the address of the machine otherwise. */
+/** Returns the environment variables without which Mesos programs would use the host's address. */
 function variablesOf(interfaces: readonly OwnInterface[]): Readonly<Record<string, string>> {
   const address = interfaces.flatMap(({ addresses }) => addresses)[0]?.address;
   return { LIBPROCESS_IP: '0.0.0.0', ...(address === undefined ? {} : { MESOS_CONTAINER_IP: address }) };

@@ -1,6 +1,6 @@
 /**
- * network/ports: finds containers that listen on TCP ports of the machine which they were not given, and ends them (--enforce-container-ports). See
- * docs/protocol.md#isolators.
+ * network/ports: detects containers that listen on unallocated host TCP ports, and kills them with
+ * --enforce-container-ports. See docs/protocol.md#isolators.
  */
 import type { RangeList } from '../../offers/resources/resource-value.js';
 import { encodeRanges, formatRanges } from '../../offers/resources/value-text.js';

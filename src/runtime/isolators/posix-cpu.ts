@@ -1,4 +1,7 @@
-/** posix/cpu: accounting only. By the cgroup where there is one (dead children included), else over the living processes. */
+/**
+ * posix/cpu: accounting only. Uses the cgroup if there is one, which includes exited children, and otherwise sums the
+ * running processes.
+ */
 import { cpuStatistics } from '../cgroups/cpu.js';
 import { cpuTimesOf, findTaskProcesses } from '../process-tree.js';
 import { type Isolator, isolator } from './isolator.js';

@@ -1,4 +1,4 @@
-/** posix/rlimits: resource limits that the task asks for in ContainerInfo.rlimit_info; a limit without numbers is none. */
+/** posix/rlimits: applies ContainerInfo.rlimit_info. An entry without values means unlimited. */
 
 import { MesoError } from '../../base/error.js';
 import type * as mesos from '../../wire/gen/mesos.js';

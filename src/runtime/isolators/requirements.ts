@@ -1,7 +1,7 @@
 /**
- * What each isolator needs of the machine, found by trying (supervisor/probe.c) and by looking at the cgroup v2 tree.
- * The agent refuses to start by these findings and `mesoctl doctor` prints the same ones. An isolator is never weakened
- * silently: it is there, or it is a finding with a remedy.
+ * Checks each isolator's host requirements with probes (supervisor/probe.c) and the cgroup v2 tree. Agent startup and
+ * `mesoctl doctor` use the same results. An isolator is never weakened silently: it works, or it is reported with a
+ * remedy.
  */
 
 import { existsSync } from 'node:fs';
@@ -17,42 +17,42 @@ import { getSupervisorPath } from '../supervisor-path.js';
 import { DEFAULT_ISOLATION, ISOLATORS, type IsolatorName, parseIsolation } from './names.js';
 
 export interface IsolatorFinding {
-  /** "tracking" is not an isolator: it is how a container is told from the rest, by cgroup v2. */
+  /** The isolator, or "tracking" for the identification of a container's processes by cgroup v2. */
   readonly isolator: IsolatorName | 'tracking';
   readonly ok: boolean;
   /** What the machine lacks. */
   readonly missing?: string | undefined;
   readonly remedy?: string | undefined;
-  /** There is nothing here that it could be about. */
+  /** True if the host has no hardware for this isolator to manage. */
   readonly isIdle?: boolean | undefined;
 }
 
 export interface ProbeOptions {
-  /** As in LinuxContainerizerOptions. */
+  /** This and the next four fields match `LinuxContainerizerOptions`. */
   readonly supervisorPath?: string | undefined;
   readonly cgroupMount?: string | null | undefined;
   readonly cgroupsRoot?: string | undefined;
   readonly nvidiaRoot?: string | undefined;
   readonly nvidiaGpuDevices?: readonly number[] | undefined;
-  /** Where containers have their files; it need not be there yet. */
+  /** The agent's work directory, which need not exist yet. */
   readonly workDir?: string | undefined;
 }
 
-/** What was found by looking; findings are made of it. */
+/** Probe results from which isolator availability is derived. */
 export interface MachineFacts {
   readonly isRoot: boolean;
-  /** Root in a user namespace alone has none of the machine's ids to give to containers. */
+  /** Whether the agent runs in a user namespace, where root has no host ids to map for containers. */
   readonly isInUserNamespace?: boolean | undefined;
-  /** errno by what was tried, such as the name of a namespace; 0 works. */
+  /** errno by probe name, such as a namespace type. 0 means success. */
   readonly namespaces: ReadonlyMap<string, number>;
   /** undefined: no cgroup v2 mounted. */
   readonly cgroupMount?: string | undefined;
   readonly controllers: readonly string[];
-  /** A cgroup on the way to the containers that holds processes itself: the kernel turns no controller on below it. */
+  /** An ancestor cgroup that has processes, and so cannot enable controllers for containers. */
   readonly crowdedCgroup?: string | undefined;
-  /** errno of making a process in a new cgroup, 0 works; undefined: no place for cgroups. */
+  /** errno of starting a process in a new cgroup; 0 means success. Undefined if no cgroup is writable. */
   readonly trackingErrno?: number | undefined;
-  /** What GPUs of NVIDIA lack; undefined: nothing. */
+  /** Why NVIDIA GPUs are unusable. Undefined if they work. */
   readonly nvidiaLack?: NvidiaLack | undefined;
 }
 
@@ -91,7 +91,7 @@ export function parseProbe(text: string): ReadonlyMap<string, number> {
   );
 }
 
-/** The directory, or the nearest one above it. */
+/** Returns the path or its nearest existing ancestor. */
 function findExisting(path: string): string {
   return path === '' || existsSync(path) ? path : findExisting(dirname(path));
 }
@@ -167,15 +167,15 @@ function namespaceFinding(isolator: IsolatorName, facts: MachineFacts): Isolator
 }
 
 interface Trial {
-  /** Its name in supervisor/probe.c. */
+  /** The probe's name in supervisor/probe.c. */
   readonly trial: string;
   readonly what: string;
   readonly feature: string;
-  /** Who can do it: root of the machine, for cgroups or without them, or anybody who is root in a user namespace. */
+  /** The required privilege: host root with cgroups, host root, or root in a user namespace. */
   readonly needs: 'cgroups' | 'root' | 'namespace';
 }
 
-/** What isolators of privileges try. */
+/** The kernel feature probe of each isolator that has one. */
 const TRIALS: Readonly<Partial<Record<IsolatorName, Trial>>> = {
   'cgroups/devices': {
     trial: 'devices',
@@ -257,7 +257,7 @@ export function judgeIsolators(facts: MachineFacts): readonly IsolatorFinding[] 
 export interface StrongestIsolation {
   /** For --isolation; empty where nothing can track a container. */
   readonly isolation: readonly IsolatorName[];
-  /** What the default has and this does not. */
+  /** The default isolators that are unavailable, with the reason. */
   readonly reduced: readonly { readonly isolator: IsolatorName; readonly why: string }[];
 }
 
@@ -266,7 +266,7 @@ const FALLBACK_OF: Readonly<Partial<Record<IsolatorName, IsolatorName>>> = {
   'cgroups/mem': 'posix/mem',
 };
 
-/** The default, less what does not work here; without root all of it inside a user namespace. Pure. */
+/** Returns the default isolators that work on this host, plus a user namespace without root. Pure. */
 export function strongestIsolation(facts: MachineFacts): StrongestIsolation {
   const findings = new Map(judgeIsolators(facts).map((finding) => [finding.isolator, finding]));
   const works = (name: IsolatorName): boolean => {
@@ -274,7 +274,7 @@ export function strongestIsolation(facts: MachineFacts): StrongestIsolation {
     if (!name.startsWith('namespaces/') || name === 'namespaces/mnt') return true;
     return findings.get('namespaces/mnt')?.ok === true;
   };
-  // Its own cgroup is what a cgroup namespace shows; without one there is nothing to show.
+  // A cgroup namespace is pointless if containers have no cgroup.
   const useful = (name: IsolatorName): boolean => name !== 'namespaces/cgroup' || facts.trackingErrno === 0;
   const isolation = new Set<IsolatorName>();
   const reduced: { isolator: IsolatorName; why: string }[] = [];
@@ -292,12 +292,12 @@ export function strongestIsolation(facts: MachineFacts): StrongestIsolation {
   return { isolation: tracked ? ISOLATORS.filter((name) => isolation.has(name)) : [], reduced };
 }
 
-/** The same for this machine, as `mesoctl dev` uses and prints it. */
+/** Probes this host and returns its strongest isolation, as used by `mesoctl dev`. */
 export async function findStrongestIsolation(options: ProbeOptions = {}): Promise<StrongestIsolation> {
   return strongestIsolation(await readMachineFacts(options));
 }
 
-/** Nobody is to lose a wall by what we suggest. */
+/** Adds the requested isolators to a suggestion, so that following it does not drop them. */
 function withAsked(strongest: readonly IsolatorName[], asked: readonly IsolatorName[]): readonly IsolatorName[] {
   const both = parseIsolation([...new Set([...strongest, ...asked])]);
   return strongest.length === 0 || isRejection(both) ? strongest : both;

@@ -1,4 +1,4 @@
-/** volume/secret: the files of volumes that show a secret, for as long as it takes to mount them. */
+/** volume/secret: writes secret files and deletes them once they are mounted. */
 import type { SecretFiles } from '../volumes/secret-files.js';
 import { type Isolator, isolator } from './isolator.js';
 
@@ -9,7 +9,7 @@ export function volumeSecret(files: SecretFiles): Isolator {
       const secretFiles = await files.writeAll(spec, surroundings.owner);
       return secretFiles.size === 0 ? {} : { secretFiles };
     },
-    // It runs, so it has them.
+    // The container is running, so the files are mounted.
     watch: async ({ containerId }) => {
       await files.remove(containerId).catch(() => undefined);
       return undefined;

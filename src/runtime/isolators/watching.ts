@@ -1,4 +1,4 @@
-/** Isolators that look at what containers have, from time to time, in place of a wall around them. */
+/** Creates isolators that enforce a limit by polling instead of through the kernel. */
 import type { ContainerSpec } from '../containerizer.js';
 import { sandboxAround } from '../sandbox/paths.js';
 import type { WatchedContainers } from '../watched-containers.js';

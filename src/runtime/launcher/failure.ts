@@ -34,14 +34,14 @@ const STAGES: Readonly<Record<number, (detail: string) => string>> = {
 const STAGE_EXEC = 18;
 const [ENOENT, ENOEXEC, ELIBACC] = [2, 8, 79];
 
-/** What the system's own words do not tell of a program. */
+/** Clearer explanations for exec errors. */
 const REASONS: Readonly<Record<number, string>> = {
   [ENOEXEC]: 'it is made for another kind of machine',
   [ELIBACC]:
     'its interpreter or loader is not there: the first line of a script names it, and may end with a carriage return',
 };
 
-/** "ENOENT: no such file or directory". */
+/** Formats an errno as, for example, "ENOENT: no such file or directory". */
 export function describeErrno(errno: number): string {
   const [name, text] = getSystemErrorMap().get(-errno) ?? [`errno ${errno}`, 'unknown error'];
   return `${name}: ${text}`;
@@ -59,7 +59,7 @@ export function launchError(containerId: string, failure: LaunchFailure): MesoEr
   });
 }
 
-/** What a shell gives for a program that it cannot run: 127 where there is none, else 126. undefined: something else failed. */
+/** Returns the shell exit status for a failed exec: 127 if not found, otherwise 126. Undefined for other failures. */
 export function exitStatusOfExec({ details }: MesoError): 126 | 127 | undefined {
   if (details.stage !== STAGE_EXEC) return undefined;
   return details.errno === ENOENT || details.errno === ELIBACC ? 127 : 126;

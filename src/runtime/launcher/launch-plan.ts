@@ -1,6 +1,6 @@
 /**
- * What the supervisor is told about one container, and its bytes (supervisor/protocol.h, enum plan_field). Pure.
- * The plan is complete: the supervisor looks nothing up and decides nothing about isolation.
+ * The launch plan sent to the supervisor, and its encoding (supervisor/protocol.h, enum plan_field). Pure. The plan is
+ * complete: the supervisor makes no lookups or isolation decisions.
  */
 import { MesoError } from '../../base/error.js';
 import { capabilitySet } from '../capability-sets.js';
@@ -13,14 +13,14 @@ import { MAX_FRAME_BYTES } from './protocol.js';
 /** One mount(2), carried out inside the container's mount namespace. */
 export interface MountStep {
   readonly source: string;
-  /** The source is what lies at this path in `source`, where no link is followed. */
+  /** Subpath of `source` to mount, resolved without following symbolic links. */
   readonly inside?: string | undefined;
   readonly target: string;
   readonly type: string;
   /** MS_* bits. */
   readonly flags: number;
   readonly data: string;
-  /** Of a bind: its files have on the disk the ids that they have in the container, whatever its user namespace. */
+  /** Makes a bind mount idmapped, so that ids on disk equal those in the container. */
   readonly keepsIds?: boolean | undefined;
   /** Whether an empty volume is filled from the directory of the image that it covers. */
   readonly populates?: boolean | undefined;
@@ -46,37 +46,43 @@ export interface Rlimit {
 
 export interface OuterCgroup {
   readonly path: string;
-  /** It is made and set up by whoever is the first in it, and removed by the last; undefined: it is there, and somebody else's. */
+  /**
+   * Settings written by the first child, which creates the cgroup; the last removes it. Undefined if it belongs to a
+   * running container.
+   */
   readonly setup?: readonly CgroupWrite[] | undefined;
 }
 
-/** A root file system of a container's own. Paths in it lead where its links say, but never out of it. */
+/** A container's root file system. Symbolic links in its paths are resolved without leaving it. */
 export interface RootPlan extends ContainerRoot {
   /** MS_* bits of what is mounted at /. */
   readonly flags: number;
-  /** A directory where it is mounted for a program that sees the file system of the machine; undefined: the program sees it as /. */
+  /**
+   * If set, the root is mounted at this directory and the program keeps the host's file system. Otherwise it becomes /.
+   */
   readonly place?: string | undefined;
   /**
-   * Targets are made where they are missing. A bind takes flags at once, and without a source what lies at the target. Those with `inside` are
-   * directories of tasks: they come after all others, links and files, and nothing is made in them.
+   * Mounts in the root; missing targets are created. A bind gets its flags atomically, and without a source binds the
+   * target itself. Mounts with `inside` are task-controlled: they follow all other mounts, links and files, and nothing
+   * is created in them.
    */
   readonly mounts: readonly MountStep[];
   /** Absolute paths that are created if the image lacks them. */
   readonly directories?: readonly string[] | undefined;
-  /** Path and what it says. */
+  /** Symbolic links to create. */
   readonly links: readonly (readonly [path: string, target: string])[];
   readonly files: readonly (readonly [path: string, text: string])[];
 }
 
-/** What programs may do, whoever they run as. Capabilities are sets: a bit for each, by its number. */
+/** Privilege restrictions for a container's processes, whatever their user. Capabilities are bit sets. */
 export interface Privileges {
-  /** In place of those in `inRoot`. `effective` undefined: root has what is in the bound, others have none. */
+  /** Overrides `inRoot.capabilities`. Without `effective`, root gets the bounding set and other users get none. */
   readonly capabilities?: { readonly bounding: bigint; readonly effective?: bigint | undefined } | undefined;
-  /** No program gives its user more than whoever starts it has. */
+  /** Sets no_new_privs, so that exec cannot grant privileges. */
   readonly noNewPrivileges?: boolean | undefined;
-  /** A seccomp filter: the kernel's `struct sock_filter`, one after the other. */
+  /** A seccomp filter, as an array of `struct sock_filter`. */
   readonly systemCalls?: Buffer | undefined;
-  /** They hold for those that join the container, not for its own program. */
+  /** If true, the restrictions apply only to exec processes, not to the container's own program. */
   readonly areOfGuests?: boolean | undefined;
 }
 
@@ -86,53 +92,53 @@ export interface LaunchPlan {
   /** Made by the supervisor; holds the container's record. */
   readonly recordDir: string;
   readonly sandboxDir: string;
-  /** The directory on the way to the sandbox below which tasks may put links in the way; undefined: the sandbox. */
+  /** The ancestor of the sandbox below which tasks could plant symbolic links. Defaults to the sandbox. */
   readonly topDir?: string | undefined;
-  /** undefined: the sandbox. */
+  /** Defaults to the sandbox. */
   readonly workingDir?: string | undefined;
   readonly argv: readonly string[];
   /** The file to run; undefined: argv[0]. */
   readonly program?: string | undefined;
   readonly environment: Readonly<Record<string, string>>;
-  /** Made by the supervisor. */
+  /** Path of the cgroup that the supervisor creates. */
   readonly cgroup?: string | undefined;
   readonly cgroupWrites: readonly CgroupWrite[];
-  /** Which devices it can use: a program for the kernel (devices/device-program.ts); undefined: all. */
+  /** eBPF device filter (`devices/device-program.ts`). Undefined allows all devices. */
   readonly devices?: Buffer | undefined;
-  /** The one around `cgroup`, whose limits hold as well. */
+  /** The parent of `cgroup`, whose limits also apply. */
   readonly outerCgroup?: OuterCgroup | undefined;
   /** CLONE_NEW* bits. */
   readonly cloneFlags: number;
   /** Init of the container whose namespaces are entered; `cloneFlags` is 0 then. */
   readonly join?: { readonly pid: number; readonly startTicks: number } | undefined;
-  /** A file that stands for the network namespace it is in; undefined: the agent's. */
+  /** Path of the network namespace to enter. Defaults to the agent's. */
   readonly network?: string | undefined;
-  /** Whom to become; undefined: stay who the agent is. */
+  /** The user to switch to. Defaults to the agent's. */
   readonly user?: { readonly uid: number; readonly gid: number; readonly groups: readonly number[] } | undefined;
-  /** Whose its files are on the machine; undefined: `user`. */
+  /** Host ids that own the container's files. Defaults to `user`. */
   readonly owner?: { readonly uid: number; readonly gid: number } | undefined;
-  /** Mounts of the machine that it copies and is not to keep in use, with all below them; before `mounts`. */
+  /** Inherited host mounts to detach recursively before `mounts`, so that they are not kept busy. */
   readonly unmounts?: readonly string[] | undefined;
   readonly mounts: readonly MountStep[];
-  /** undefined: it sees the file system of the machine. */
+  /** The root file system. Undefined means the host's. */
   readonly root?: RootPlan | undefined;
-  /** What counts in a root of its own, or in that of the container it joins. */
+  /** Settings that apply if the container, or the one it joins, has its own root file system. */
   readonly inRoot?:
     | {
-        /** In place of `workingDir`. */
+        /** Overrides the plan's `workingDir`. */
         readonly workingDir: string;
-        /** All that programs can have there, by their numbers. */
+        /** The bounding set, as capability numbers. */
         readonly capabilities: readonly number[];
       }
     | undefined;
-  /** A buffer: those of another container, as its record has them. */
+  /** Privilege restrictions. A Buffer holds the encoded ones from the joined container's record. */
   readonly privileges?: Privileges | Buffer | undefined;
   readonly rlimits: readonly Rlimit[];
   readonly hostname?: string | undefined;
   readonly maxLogSizeBytes: number;
   readonly maxLogFiles: number;
   readonly streams?: StreamsSpec | undefined;
-  /** When the machine runs out of memory, it is the first to go. */
+  /** Makes the container the OOM killer's first choice. */
   readonly isExpendable?: boolean | undefined;
   /** Undefined with Mesos semantics. */
   readonly process?: ProcessPlan | undefined;
@@ -186,7 +192,7 @@ const FIELD = {
   process: 43,
 } as const;
 
-/** Beside the flags of the kernel. */
+/** Supervisor mount flags, above the kernel's 32 bits. */
 const MOUNT_KEEPS_IDS = 2 ** 32;
 const MOUNT_POPULATES = 2 ** 33;
 const MOUNT_NESTS = 2 ** 34;
@@ -221,7 +227,7 @@ class PlanWriter {
   }
 }
 
-/** "A=B" as a name would be another variable, in front of the one that the agent sets. */
+/** Rejects names with "=", which could shadow a variable that the agent sets. */
 function writeEnvironment(out: PlanWriter, environment: LaunchPlan['environment']): void {
   for (const [name, value] of Object.entries(environment)) {
     if (name === '' || name.includes('='))
@@ -329,10 +335,7 @@ function writeStreams(out: PlanWriter, { lasting, terminal }: StreamsSpec): void
   out.bytes(FIELD.streams, bytes);
 }
 
-/**
- * Throws LAUNCH_FAILED for what no program can be given: NUL characters, names of variables that are none, more bytes than
- * the protocol carries.
- */
+/** Encodes the plan. Throws LAUNCH_FAILED for NUL characters, invalid variable names or an oversized frame. */
 export function encodeLaunchPlan(plan: LaunchPlan): Buffer {
   const out = new PlanWriter();
   out.strings(FIELD.id, plan.containerId);

@@ -1,7 +1,7 @@
 /**
- * The agent's side of the launcher process: one message per launch, events back, and word when a supervisor has ended.
- * The launcher may die at any time: it is started again, launches that were under way are told so, and every living
- * supervisor is watched again by pid and start time. Containers never depend on it. Promises here never reject.
+ * The agent's client of the launcher process: sends launches and receives events, including supervisor exits. If the
+ * launcher dies, it is restarted, pending launches resolve as `lost`, and running supervisors are watched again by pid
+ * and start time. Containers never depend on it. Launch promises never reject.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { Socket } from 'node:net';
@@ -26,7 +26,7 @@ import {
 
 export interface LauncherOptions {
   readonly supervisorPath: string;
-  /** Directories that no other agent may use while this one lives. */
+  /** Directories to lock against other agents. */
   readonly lockDirs: readonly string[];
   /** The cgroup of the launcher and its supervisors. */
   readonly joinCgroup?: string | undefined;
@@ -45,11 +45,11 @@ export type StartedOutcome = { readonly kind: 'started' } | Failed | Lost;
 
 /** One launch. `lost`: the launcher died, and what became of the container is only known once `gone` settles. */
 export interface Launch {
-  /** The container exists and its program waits. */
+  /** Resolves when the container exists and is waiting to exec. */
   readonly starting: Promise<StartingOutcome>;
-  /** The program runs. */
+  /** Resolves when the program is running. */
   readonly started: Promise<StartedOutcome>;
-  /** The supervisor has ended. */
+  /** Resolves when the supervisor has exited. */
   readonly gone: Promise<void>;
   go(): void;
   cancel(): void;
@@ -76,7 +76,7 @@ export class Launcher {
   #nextToken = 1;
   #child: ChildProcess | undefined;
   #socket: Socket | undefined;
-  /** Frames for a launcher that is being started again. */
+  /** Frames queued while the launcher restarts. */
   #outbox: Buffer[] = [];
   #closing = false;
 
@@ -115,7 +115,7 @@ export class Launcher {
     };
   }
 
-  /** Settles when the supervisor has ended; at once when there is no such process. */
+  /** Resolves when the supervisor exits, or immediately if it does not exist. */
   watch(supervisorPid: number, supervisorStartTicks: number): Promise<void> {
     const token = this.#takeToken();
     const gone = deferred<void>();
@@ -131,7 +131,7 @@ export class Launcher {
     return gone.promise;
   }
 
-  /** Ends the launcher; containers keep running and are no longer watched. Launches under way are lost. */
+  /** Stops the launcher. Containers keep running unwatched, and pending launches resolve as `lost`. */
   async close(): Promise<void> {
     this.#closing = true;
     await this.#endChild();
@@ -169,7 +169,7 @@ export class Launcher {
     const child = this.#spawn();
     const ready = deferred<void>();
     child.once('error', (cause) => settle(ready, missingSupervisor(this.options.supervisorPath, cause)));
-    // Without a free descriptor Node makes no pipes, and tells the reason by the event.
+    // Without free file descriptors, Node creates no pipes and emits `error`.
     const socket = (child.stdio as typeof child.stdio | undefined)?.[3] as Socket | undefined;
     if (socket === undefined) return ready.promise;
     const decoder = new EventDecoder();
@@ -215,7 +215,7 @@ export class Launcher {
   #spawn(): ChildProcess {
     const args = ['--serve', ...this.options.lockDirs.flatMap((dir) => ['--lock', dir])];
     if (this.options.joinCgroup !== undefined) args.push('--join', this.options.joinCgroup);
-    // A session of its own: signals of the agent's terminal are not for the launcher.
+    // A separate session shields the launcher from terminal signals.
     return spawn(this.options.supervisorPath, args, {
       stdio: ['ignore', 'ignore', 'ignore', 'pipe'],
       detached: true,
@@ -299,7 +299,7 @@ export class Launcher {
     }
   }
 
-  /** Launches asked for while there is no launcher, and none can be had. */
+  /** Resolves queued launches as `lost` when the launcher cannot be restarted. */
   #dropRequests(): void {
     for (const [token, watched] of this.#watched) {
       if (watched.processes !== undefined) continue;

@@ -12,7 +12,7 @@ const MAX_EVENT_BYTES = 1024;
 export const REQUEST = { launch: 1, go: 2, cancel: 3, watch: 4 } as const;
 const EVENT = { ready: 0x81, starting: 0x82, started: 0x83, failed: 0x84, gone: 0x85 } as const;
 
-/** Why nothing runs: what was being done, and the errno. */
+/** The stage at which a launch failed, and the errno. */
 export interface LaunchFailure {
   readonly stage: number;
   readonly errno: number;

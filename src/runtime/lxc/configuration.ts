@@ -1,29 +1,29 @@
-/** The configuration of a container of LXC. Pure. */
+/** Generates an LXC container configuration. Pure. */
 import { MesoError } from '../../base/error.js';
 import { MS_RDONLY } from '../isolators/clone-flags.js';
 import type { MountStep } from '../launcher/launch-plan.js';
 import type { UserIds } from '../users.js';
 
 export interface SystemDescription {
-  /** The directory that shows its root file system, with what else it is to see. */
+  /** Mount point of the assembled root file system. */
   readonly root: string;
   readonly environment: Readonly<Record<string, string>>;
-  /** By their numbers: all that programs can have. */
+  /** The bounding set, as capability numbers. */
   readonly capabilities: readonly number[];
-  /** No program gives its user more than whoever starts it has. */
+  /** Sets no_new_privs, so that exec cannot grant privileges. */
   readonly hasNoNewPrivileges?: boolean | undefined;
-  /** True: a whole system, with its own first process. Else one program, which LXC looks after. */
+  /** True for a full system with its own init; false for one command under LXC's init. */
   readonly isSystem: boolean;
-  /** It has a terminal, where its console is. */
+  /** Whether the task has a terminal, which serves as the console. */
   readonly hasTerminal: boolean;
-  /** undefined: root. */
+  /** Defaults to root. */
   readonly user?: UserIds | undefined;
   readonly workingDir: string;
-  /** What of its /proc is not to be seen, or not to be written. */
+  /** Masking and read-only mounts in /proc. */
   readonly protections: readonly MountStep[];
 }
 
-/** In the /dev that LXC makes. */
+/** Mount entry for /dev/shm in the /dev that LXC creates. */
 const SHM = 'shm dev/shm tmpfs nosuid,nodev,mode=1777,create=dir';
 
 export function systemConfiguration(system: SystemDescription): string {
@@ -32,17 +32,17 @@ export function systemConfiguration(system: SystemDescription): string {
   const mounts = [SHM, ...protections.map(protect)];
   const lines: readonly (readonly [key: string, value: string | number])[] = [
     ['rootfs.path', `dir:${root}`],
-    // The supervisor has made the rest.
+    // The supervisor makes all other mounts.
     ['mount.auto', 'proc:mixed cgroup:rw:force'],
     ...mounts.map((mount) => ['mount.entry', `${mount} 0 0`] as const),
     ['autodev', 1],
     ['tty.max', 0],
     ['pty.max', 1024],
-    // Within the cgroup of the task.
+    // Create LXC's cgroups below the task's.
     ['cgroup.relative', 1],
-    // That of the first process around it, which is the task's; LXC itself is in another one (see start-script.ts).
+    // Use the task's network, which the outer pid 1 has. LXC itself runs in another (see `system-plan.ts`).
     ['namespace.share.net', 1],
-    // Without a word on them LXC takes none away.
+    // Without a cap.keep line, LXC drops no capabilities.
     ...(capabilities.length === 0 ? ['none'] : capabilities).map((capability) => ['cap.keep', capability] as const),
     ...(hasNoNewPrivileges === true ? [['no_new_privs', 1] as const] : []),
     ...consoleOf(isSystem, hasTerminal),
@@ -53,14 +53,14 @@ export function systemConfiguration(system: SystemDescription): string {
   return lines.map(writeLine).join('');
 }
 
-/** Without a source it is what lies there, which outside of the container is the same. */
+/** Formats a protection as a mount entry. An empty source means the same path outside the container. */
 function protect({ flags, source, target, type }: MountStep): string {
   const place = target.slice(1);
   if (type !== '') return `${source} ${place} ${type} ro,size=4k,optional`;
   return `${source || target} ${place} none ${(flags & MS_RDONLY) === 0 ? 'bind' : 'bind,ro'},optional`;
 }
 
-/** An init writes to its console, whose output goes on; another program has the streams of the task. */
+/** Forwards a system's console to stdout. A command uses the task's streams directly. */
 function consoleOf(isSystem: boolean, hasTerminal: boolean): readonly (readonly [string, string])[] {
   if (hasTerminal) return [];
   return [isSystem ? ['console.logfile', '/proc/self/fd/1'] : ['console.path', 'none']];
@@ -74,7 +74,7 @@ function userLines({ gid, groups, uid }: UserIds): readonly (readonly [string, s
   ];
 }
 
-/** LXC takes one pair of quotes away, and all that is between them as it is. It knows no way to write a line break. */
+/** Quotes a value. LXC strips one pair of quotes and has no escapes, so line breaks are rejected. */
 function writeLine([key, value]: readonly [key: string, value: string | number]): string {
   if (typeof value === 'number') return `lxc.${key} = ${value}\n`;
   if (/[\n\0]/.test(value))

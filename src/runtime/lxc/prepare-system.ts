@@ -1,4 +1,4 @@
-/** Makes what a container of LXC needs on the disk, beside what it changes in its image: it goes with that. */
+/** Creates an LXC container's files next to its writable layer, so that they are deleted together. */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { MesoError } from '../../base/error.js';
@@ -8,7 +8,7 @@ import type { LaunchPlan } from '../launcher/launch-plan.js';
 import { findMissingProgram } from './programs.js';
 import { type SystemPlaces, systemPlan } from './system-plan.js';
 
-/** `plan`: of a container with an image, made of `contributions`. Throws MesoError LAUNCH_FAILED. */
+/** Converts an image container's `plan`, built from `contributions`, to an LXC plan. Throws LAUNCH_FAILED. */
 export async function prepareSystem(
   plan: LaunchPlan,
   contributions: readonly LaunchContribution[],
@@ -27,7 +27,7 @@ export async function prepareSystem(
   return system;
 }
 
-/** A copy of an image is seen where it lies. */
+/** Returns the paths for LXC. A copied image is used in place. */
 function placesOf({ changesDir, layers: [copy = ''] }: ContainerRoot): SystemPlaces {
   const configuration = join(changesDir ?? dirname(copy), 'lxc.conf');
   return { root: changesDir === undefined ? copy : join(changesDir, 'merged'), configuration };

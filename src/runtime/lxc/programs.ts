@@ -1,11 +1,11 @@
-/** The programs of LXC on this machine. */
+/** Checks that the programs needed for LXC are installed. */
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { SEARCH_PATH } from '../process/search-path.js';
 
 const NEEDED: readonly string[] = ['lxc-start', 'lxc-execute', 'unshare', 'mount'];
 
-/** The first one that is missing; undefined: all are there. */
+/** Returns the first missing program, if any. */
 export function findMissingProgram(dirs: readonly string[] = SEARCH_PATH.split(delimiter)): string | undefined {
   return NEEDED.find((name) => !dirs.some((dir) => isProgram(join(dir, name))));
 }

@@ -1,11 +1,11 @@
-/** What tasks ask of a container of LXC that nobody here does, in the members of DockerInfo. Pure. */
+/** Finds DockerInfo fields that LXC containers do not support. Pure. */
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { IsolatorName } from '../isolators/names.js';
 
-/** LXC makes a container within one of ours, which has to be one in every respect. */
+/** LXC runs inside a mesoctl container, which needs these namespaces. */
 const NEEDED: readonly IsolatorName[] = ['namespaces/pid', 'namespaces/mnt', 'namespaces/cgroup'];
 
-/** The first field of `docker`, as a dotted path into TaskInfo. */
+/** Returns the first unsupported field of `docker`, as a dotted path into TaskInfo. */
 export function unsupportedBySystem({ docker }: mesos.ContainerInfo): string | undefined {
   const name = (field: string) => `container.docker.${field} in a container of LXC`;
   if (docker?.network === 'NONE') return name('network NONE');
@@ -15,7 +15,7 @@ export function unsupportedBySystem({ docker }: mesos.ContainerInfo): string | u
   return other === undefined ? undefined : name(`parameters.${other.key}`);
 }
 
-/** What the isolation of this agent lacks for it, or has too much. */
+/** Describes why the agent's isolation is incompatible with LXC, if it is. */
 export function lackingForSystem(isolation: readonly string[]): string | undefined {
   const missing = NEEDED.find((name) => !isolation.includes(name));
   if (missing !== undefined) return `a container of LXC (needs --isolation with ${missing})`;

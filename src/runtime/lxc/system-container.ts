@@ -1,6 +1,6 @@
 /**
- * A living container of LXC. Around it is an ordinary container, in which LXC runs and which ends with it; what is meant for the task is for the
- * processes in the inner one. Who asks to join gets in there, and a request to end is what a system understands as one.
+ * A running LXC container. LXC runs in an ordinary container that terminates with it. Signals and exec processes go to
+ * the inner container, and SIGTERM becomes the system's shutdown signal.
  */
 import { readFile } from 'node:fs/promises';
 import { Container, type FoundInit } from '../container.js';
@@ -10,9 +10,9 @@ import { findDescendants, findNamespacePids } from '../process-tree.js';
 const SIGKILL = 9;
 const SIGTERM = 15;
 const SIGPWR = 30;
-/** SIGRTMIN+3 of the C library: systemd is to halt. */
+/** The C library's SIGRTMIN+3, which halts systemd. */
 const HALT = 37;
-/** The program that looks after one command, not after a system. */
+/** The LXC program that runs a single command. */
 const EXECUTE = 'lxc-execute';
 
 interface InnerInit extends FoundInit {
@@ -24,12 +24,12 @@ export class SystemContainer extends Container {
     return this.#findInner();
   }
 
-  /** Where nothing of the task runs yet, nobody has to be asked. */
+  /** Signals the inner container. Before it exists, SIGTERM kills immediately. */
   override async signal(signalNumber: number): Promise<void> {
     const inner = signalNumber === SIGKILL ? undefined : await this.#findInner();
     if (inner === undefined) return signalNumber === SIGKILL || signalNumber === SIGTERM ? this.kill() : undefined;
     if (inner.isSystem) sendSignal(inner.pid, signalNumber === SIGTERM ? await endingSignal(inner.pid) : signalNumber);
-    // Its first process is LXC's, which would leave the others a second.
+    // Bypass LXC's init, which would kill the other processes after one second.
     else sendToAll([...(await findDescendants(inner.pid)).keys()], signalNumber);
   }
 
@@ -44,7 +44,7 @@ export class SystemContainer extends Container {
   }
 }
 
-/** How many pid namespaces there are down to the one in which it is the first process; NaN: it is none. */
+/** Returns the depth of the pid namespace in which the process is pid 1, or NaN if it is not an init. */
 async function levelOfInit(pid: number): Promise<number> {
   const ids = await findNamespacePids(pid);
   return ids.at(-1) === 1 ? ids.length : Number.NaN;
@@ -54,7 +54,7 @@ async function nameOf(pid: number): Promise<string> {
   return (await readFile(`/proc/${pid}/comm`, 'utf8').catch(() => '')).trim();
 }
 
-/** systemd keeps it blocked, to read it when it has time; others know the signal of a failing power supply, as LXC has it. */
+/** Returns `HALT` if init blocks it for later reading, as systemd does, and otherwise SIGPWR. LXC does the same. */
 async function endingSignal(pid: number): Promise<number> {
   const blocked = /^SigBlk:\s+([0-9a-f]+)$/m.exec(await readFile(`/proc/${pid}/status`, 'utf8').catch(() => ''))?.[1];
   const isBlocked = ((BigInt(`0x${blocked ?? '0'}`) >> BigInt(HALT - 1)) & 1n) === 1n;

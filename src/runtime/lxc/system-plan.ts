@@ -1,6 +1,6 @@
 /**
- * From a container with a root file system of its own to one of LXC: the supervisor makes that root as ever, but leaves it at a place where a program
- * of LXC, in the container of the task, makes a second container of it. Pure.
+ * Converts an image container's plan to an LXC plan. The supervisor assembles the root file system at a mount point,
+ * and LXC starts an inner container from it. Pure.
  */
 import { basename } from 'node:path';
 import { MesoError } from '../../base/error.js';
@@ -11,16 +11,16 @@ import type { LaunchPlan, MountStep, Privileges } from '../launcher/launch-plan.
 import { SEARCH_PATH } from '../process/search-path.js';
 import { systemConfiguration } from './configuration.js';
 
-/** Run without a program of the task. */
+/** The program to run if the task names none. */
 const USUAL_INIT = '/sbin/init';
-/** Programs that must be the first process, or do nothing. */
+/** Programs that only work as pid 1. */
 const INITS: ReadonlySet<string> = new Set(['init', 'systemd']);
-/** What LXC protects by itself. */
+/** Paths that LXC already protects. */
 const PROTECTED_BY_LXC: ReadonlySet<string> = new Set(['/proc/sys', '/proc/sysrq-trigger']);
 
 /**
- * LXC gets the task's cgroup, at the usual place, to make others in it. That one has processes, so it passes no controllers on: LXC is not to try, and
- * to complain. `$1`: where the cgroup is seen.
+ * Script that mounts the task's cgroup (`$1`) writable at /sys/fs/cgroup for LXC. It has processes and cannot delegate
+ * controllers, so they are hidden to avoid LXC errors.
  */
 const START = [
   'mount -o remount,bind,rw "$1"',
@@ -29,29 +29,29 @@ const START = [
   'shift',
   'exec "$@"',
 ].join(' && ');
-/** So that a program that is not there is missed aloud. */
+/** Runs the command through a shell, which prints an error if the program is missing. */
 const RUN = 'exec "$@"';
 
-/** What an init wants to find mounted, as it may not mount. */
+/** Mounts that an init expects but has no permission to make. */
 const SYSTEM_MOUNTS: readonly MountStep[] = [
   { source: 'run', target: '/run', type: 'tmpfs', flags: MS_NOSUID | MS_NODEV, data: 'mode=755' },
   { source: 'lock', target: '/run/lock', type: 'tmpfs', flags: MS_NOSUID | MS_NODEV | MS_NOEXEC, data: 'mode=1777' },
 ];
 
 export interface SystemPlaces {
-  /** Of the root file system. */
+  /** Mount point of the root file system. */
   readonly root: string;
-  /** Of the configuration. */
+  /** Path of the configuration file. */
   readonly configuration: string;
 }
 
 export interface SystemPlan {
   readonly plan: LaunchPlan;
-  /** To be written before it is launched; it has the variables of the task. */
+  /** The LXC configuration to write before the launch. It contains the task's environment. */
   readonly configuration: string;
 }
 
-/** `contributions`: those of which `given` was made. Throws MesoError LAUNCH_FAILED. */
+/** Converts the plan `given`, which was built from `contributions`. Throws LAUNCH_FAILED. */
 export function systemPlan(
   given: LaunchPlan,
   contributions: readonly LaunchContribution[],
@@ -73,13 +73,13 @@ export function systemPlan(
   const start = [isSystem ? 'lxc-start' : 'lxc-execute', '-P', '/run', '-n', containerId, '-f', places.configuration];
   const plan: LaunchPlan = {
     ...given,
-    // In a network of its own nobody but root of the machine can give LXC orders, which it takes by a socket without a file.
+    // LXC accepts commands on an abstract socket. In a separate network namespace, only host root can reach it.
     argv: ['unshare', '--net', 'sh', '-c', START, 'sh', cgroupView, ...start, ...rest(isSystem, command)],
     program: undefined,
-    // It is root on the machine: no variable of the task is for it.
+    // LXC runs as host root, so it must not get the task's environment.
     environment: { PATH: SEARCH_PATH },
     user: undefined,
-    // LXC sees to them itself.
+    // LXC applies the restrictions to the task itself.
     privileges: privileges && { ...privileges, areOfGuests: true },
     root: { ...root, place: places.root, mounts: [...(isSystem ? SYSTEM_MOUNTS : []), ...root.mounts] },
     mounts: [...given.mounts, ...(given.mounts.some((step) => hiding.includes(step)) ? [] : hiding)],

@@ -1,15 +1,15 @@
-/** Who waits for TCP connections in the network of this machine: asks `mesoctl-supervisor --listeners`. */
+/** Lists the host's listening TCP sockets with `mesoctl-supervisor --listeners`. */
 import { SystemHelper } from '../process/system-helper.js';
 
 export interface Listener {
   readonly port: number;
-  /** Inode of the directory of the cgroup that it was made in. */
+  /** Inode of the cgroup in which the socket was created. */
   readonly cgroup: string;
 }
 
 export interface Listeners {
   find(): Promise<readonly Listener[]>;
-  /** Resolves when nothing of it is left. */
+  /** Stops the subprocess and waits for its exit. */
   close(): Promise<void>;
 }
 

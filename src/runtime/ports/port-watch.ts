@@ -1,6 +1,6 @@
 /**
- * Looks on which ports of the machine containers wait for connections, and tells who was not given them. Those with a network of their own have all
- * ports, and are not seen here.
+ * Polls listening host ports and reports containers that use unallocated ones. Containers with their own network may
+ * use any port and are not checked.
  */
 import { messageOf } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
@@ -15,16 +15,16 @@ const ALL_PORTS: RangeList = [0, 65_535];
 
 export interface PortSettings {
   readonly watchIntervalMs: number;
-  /** Who uses a port that it was not given is ended (--enforce-container-ports). */
+  /** Whether to kill containers that use unallocated ports (--enforce-container-ports). */
   readonly enforces: boolean;
-  /** Others are free for all; undefined: none is. */
+  /** The ports to check. Undefined means all. */
   readonly checkedPorts?: RangeList | undefined;
 }
 
 export class PortWatch {
   readonly #rounds: Rounds;
   readonly #owners = new CgroupOwners();
-  /** By container: what was said of it last. */
+  /** The ports last logged for each container. */
   #reported: ReadonlyMap<string, string> = new Map();
   readonly containers = new WatchedContainers<RangeList>(() => this.#rounds.begin());
 
@@ -70,7 +70,7 @@ export class PortWatch {
   }
 
   #excessOf({ resources }: WatchedGroup, used: RangeList): RangeList {
-    // Nobody knows what it was given.
+    // The container's allocated ports are unknown.
     if (resources === undefined) return [];
     const free = subtractRanges(ALL_PORTS, this.settings.checkedPorts ?? ALL_PORTS);
     return subtractRanges(subtractRanges(used, free), resources.requests.ports ?? []);

@@ -1,12 +1,14 @@
-/** Runs a program of the user on this terminal: with our streams, in our process group, for as long as it likes. */
+/** Runs a user's program with this process's stdio and process group, without a timeout. */
 import { spawn } from 'node:child_process';
 import { constants } from 'node:os';
 import { MesoError, messageOf } from '../../base/error.js';
 
 export interface AttachedProgram {
-  /** Exit status, 128 plus the signal that ended it. Rejects with NOT_FOUND or NOT_ALLOWED when it cannot be run. */
+  /**
+   * The exit status, or 128 plus the signal number. Rejects with NOT_FOUND or NOT_ALLOWED if the program cannot be run.
+   */
   readonly ended: Promise<number>;
-  /** Nothing happens to one that has ended. */
+  /** Sends a signal. Does nothing after the program has exited. */
   signal(signalNumber: number): void;
 }
 

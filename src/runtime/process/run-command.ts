@@ -1,7 +1,7 @@
 /**
- * Runs programs to their end (those that go on beside us are start-process.ts', containers the launcher's): bounded in time and output, no
- * shell, nothing inherited but what is named. A launch waits for one only where others have to do a part of it, such as the plugins of a
- * network: a fork of this process costs milliseconds.
+ * Runs a program to completion, without a shell and with limits on time and output. See `start-process.ts` for
+ * long-running programs. A fork of this process costs milliseconds, so launches use this only for external programs
+ * such as network plugins.
  */
 import type { ChildProcess } from 'node:child_process';
 import { execa } from 'execa';
@@ -12,16 +12,16 @@ import { killGroup } from './start-process.js';
 export interface CommandOptions {
   /** The command and all that it started are killed after this long. */
   readonly timeoutMs: number;
-  /** Nobody waits for it any more: the same, and it throws the reason. */
+  /** Aborting kills the process group and throws the abort reason. */
   readonly signal?: AbortSignal | undefined;
   readonly environment?: Readonly<Record<string, string>> | undefined;
   readonly input?: string | undefined;
-  /** Output beyond it ends the command; default 1 MiB. */
+  /** The command is killed if its output exceeds this size. Defaults to 1 MiB. */
   readonly maxOutputBytes?: number | undefined;
 }
 
 export interface CommandResult {
-  /** undefined: ended by a signal. */
+  /** Undefined if the command was killed by a signal. */
   readonly exitStatus?: number | undefined;
   readonly signal?: string | undefined;
   readonly stdout: string;
@@ -31,7 +31,7 @@ export interface CommandResult {
 const DEFAULT_MAX_OUTPUT_BYTES = 1 << 20;
 /** Three pairs of pipes, and some to spare. */
 const DESCRIPTORS = 12;
-/** What a command leaves running may hold its output open for ever. */
+/** How long to read output after exit, because a background child may keep the pipes open. */
 const LINGER_MS = 1000;
 
 /**
@@ -51,7 +51,7 @@ export async function runCommand(
   const child = execa(program, args, {
     reject: false,
     stripFinalNewline: false,
-    // A group of its own, so that the deadline holds for all that it starts.
+    // A separate process group lets the timeout kill all children.
     detached: true,
     cleanup: false,
     maxBuffer: options.maxOutputBytes ?? DEFAULT_MAX_OUTPUT_BYTES,

@@ -1,6 +1,6 @@
 /** Signals to processes that may end at any time. */
 
-/** One that this user may not signal, such as a sudo of the task, does not keep the others from it. */
+/** Signals every pid, even if some fail (such as a task's sudo), then throws the first error. */
 export function sendToAll(pids: readonly number[], signalNumber: number): void {
   const failures = pids.flatMap((pid): unknown[] => {
     try {
@@ -17,7 +17,7 @@ export function sendSignal(pid: number, signalNumber: number): void {
   try {
     process.kill(pid, signalNumber);
   } catch (error) {
-    // It ended in between, which is as good.
+    // ESRCH means that the process has already exited.
     if (!(error instanceof Error && 'code' in error && error.code === 'ESRCH')) throw error;
   }
 }

@@ -1,6 +1,4 @@
-/**
- * Programs that go on beside ours and are read or talked to meanwhile. Who starts one ends it: `killGroup` also ends what it started.
- */
+/** Starts long-running subprocesses. The caller must stop them; `killGroup` also kills their children. */
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import { MesoError } from '../../base/error.js';
 import { findDescriptorLack } from '../../base/system/descriptors.js';
@@ -11,7 +9,7 @@ export type { ChildProcess };
 
 const DESCRIPTORS = 12;
 
-/** Nothing is inherited but what is named. A program that is not there is told by its `error` event. */
+/** Spawns a program with only the given environment. A missing program emits `error`. */
 export function startProcess(
   program: string,
   args: readonly string[],
@@ -23,8 +21,8 @@ export function startProcess(
 }
 
 /**
- * Another Node process on a compiled file of ours, with a channel for messages and in a process group of its own. `moduleUrl`:
- * `import.meta.url` of the caller; `name`: the file beside it, without extension; `flags`: for Node.
+ * Starts a Node subprocess with an IPC channel, in its own process group. `name` is a compiled file, without extension,
+ * next to the caller's `moduleUrl`. `flags` are passed to Node.
  */
 export function startWorkerProcess(
   moduleUrl: string,
@@ -42,8 +40,8 @@ export function startWorkerProcess(
 }
 
 /**
- * The same for a process that serves as long as ours does. Whatever happens to either, it does not outlive us; it yields to others by `niceness`. Its
- * stderr is ours, or the file `stderr`.
+ * Like `startWorkerProcess`, but the worker never outlives this process and runs with `niceness`. `stderr` is inherited
+ * or a file descriptor.
  */
 export function startTiedWorker(
   moduleUrl: string,
@@ -70,7 +68,7 @@ export function startTiedWorker(
     serialization: 'advanced',
     env: node.environment,
     cwd: '/',
-    // What a terminal tells everybody in front of it is for us to pass on.
+    // Shield the worker from terminal signals, which this process handles.
     detached: true,
   });
 }
@@ -80,7 +78,7 @@ function requireDescriptors(program: string): void {
   if (lack !== undefined) throw new MesoError('OVERLOADED', `cannot run ${program}: ${lack.message}`, { cause: lack });
 }
 
-/** Collects the end of what it says on stderr; returns what gives it. */
+/** Buffers the tail of a process's stderr and returns a getter for it. */
 export function lastWordsOf({ stderr }: Pick<ChildProcess, 'stderr'>, mostChars: number): () => string {
   let text = '';
   stderr?.on('data', (data: Buffer) => {
@@ -89,12 +87,12 @@ export function lastWordsOf({ stderr }: Pick<ChildProcess, 'stderr'>, mostChars:
   return () => text.trim();
 }
 
-/** Ends a process that was started in a group of its own, and all that it started. */
+/** Kills the process group that the process leads. */
 export function killGroup({ pid }: Pick<ChildProcess, 'pid'>): void {
   if (pid === undefined) return;
   try {
     process.kill(-pid, 'SIGKILL');
   } catch {
-    // It has ended.
+    // The group has already exited.
   }
 }

@@ -1,6 +1,6 @@
 /**
- * What Node cannot ask of the system: a mode of the supervisor program carries it out, and answers each request by its errno, some with more after
- * that. It is started with the first request, and again after it ended.
+ * Runs system calls that Node lacks in a supervisor subprocess. Each response is an errno, optionally followed by
+ * values. The subprocess is started, and restarted, on demand.
  */
 import type { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
@@ -16,17 +16,17 @@ interface Running {
 
 export class SystemHelper {
   #running: Running | undefined;
-  /** One request at a time: answers come in the order of the requests. */
+  /** Serializes requests, because responses are matched by order. */
   readonly #requests = new InTurn();
 
   constructor(private readonly args: readonly string[]) {}
 
-  /** Throws what the system says, with its code; `what` is for people. */
+  /** Sends a request. Throws the system error with its code, using `what` in the message. */
   async ask(what: string, request: Buffer): Promise<void> {
     await this.find(what, request);
   }
 
-  /** The same, with what the answer says after the errno. */
+  /** Like `ask`, but returns the values after the errno. */
   async find(what: string, request: Buffer): Promise<readonly string[]> {
     const answer = await this.#requests.run(() => this.#exchange(request));
     const [first, ...found] = answer.split(' ');
@@ -36,13 +36,13 @@ export class SystemHelper {
     throw Object.assign(new Error(`${code}: ${reason}, ${what}`), { code });
   }
 
-  /** Ends it whatever it does, so for one that changes nothing. Resolves when it has. */
+  /** Kills the subprocess and waits for its exit. Only safe for read-only modes. */
   kill(): Promise<void> {
     this.#running?.child.kill('SIGKILL');
     return this.close();
   }
 
-  /** Resolves when it has ended. */
+  /** Finishes pending requests and waits for the subprocess to exit. */
   async close(): Promise<void> {
     await this.#requests.run(() => Promise.resolve());
     const child = this.#running?.child;
@@ -79,7 +79,7 @@ export class SystemHelper {
   }
 }
 
-/** Our process does not end while it waits for an answer, and is not kept from its end by a helper that waits for requests. */
+/** Keeps the event loop alive while a response is pending. `release` undoes this when idle. */
 function hold(child: ChildProcess): void {
   child.ref();
   for (const end of [child.stdin, child.stdout]) (end as Socket | null)?.ref();

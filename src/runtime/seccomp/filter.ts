@@ -1,9 +1,9 @@
 /**
- * From a profile to the program that the kernel runs at each system call (seccomp(2), in classic BPF). It looks for the number of the call in a
- * balanced tree of ranges: eight comparisons or so, where one for each call of a profile would be hundreds. Calls that it always allows are known to
- * the kernel by a bit, from 5.11 on, and cost nothing. Pure.
+ * Compiles a seccomp profile to classic BPF. A balanced tree of system call ranges takes about eight comparisons
+ * instead of hundreds. Since Linux 5.11 the kernel caches always-allowed calls, so they cost nothing. Pure.
  *
- * Of several rules for one call those with conditions count first, and among equals the strictest: the order in the profile means nothing.
+ * Among the rules for one call, conditional rules take precedence, then the strictest. Their order in the profile is
+ * irrelevant.
  */
 import { MesoError } from '../../base/error.js';
 import { conditionsCode, type Instruction, jump, LOAD, OP, statement } from './instructions.js';
@@ -11,11 +11,11 @@ import { ACTIONS, type Circumstances, type Rule, type SeccompProfile } from './p
 import { isForeign, type SystemCalls } from './system-calls.js';
 
 export interface FilteredMachine {
-  /** AUDIT_ARCH_*, as the kernel tells it of each call. */
+  /** The AUDIT_ARCH_* value that the kernel reports with each call. */
   readonly architecture: number;
-  /** As profiles name it. */
+  /** The architecture's names in profiles. */
   readonly architectureNames: readonly string[];
-  /** Numbers from here on are those of another architecture, which shares its code (x32). */
+  /** First system call number of another ABI with the same AUDIT_ARCH (x32). */
   readonly foreignFrom?: number | undefined;
   readonly kernel: readonly [major: number, minor: number];
   readonly calls: SystemCalls;
@@ -23,9 +23,9 @@ export interface FilteredMachine {
 
 const [NUMBER, ARCHITECTURE] = [0, 4];
 const ENOSYS = 38;
-/** All architectures share what came later, and programs try it before what came earlier. */
+/** Higher numbers are common to all architectures, and programs try those calls before their older equivalents. */
 const LAST_OLD_CALL = 423;
-/** What seccomp(2) and others give for a call that has no number. */
+/** The invalid system call number, -1. */
 const NO_CALL = 0xffff_ffff;
 const MOST_INSTRUCTIONS = 4096;
 const FARTHEST_JUMP = 255;
@@ -36,7 +36,10 @@ interface Range {
   readonly code: readonly Instruction[];
 }
 
-/** `bounding`: the capabilities that the programs can have. Throws LAUNCH_FAILED where the profile forbids what nobody here can tell. */
+/**
+ * Compiles the filter for the capability set `bounding`. Throws LAUNCH_FAILED if the profile forbids an unknown system
+ * call.
+ */
 export function compileFilter(profile: SeccompProfile, machine: FilteredMachine, bounding: bigint): Buffer {
   const tree = treeOf(rangesOf(profile, machine, bounding));
   const program = [
@@ -73,7 +76,7 @@ function rangesOf(profile: SeccompProfile, machine: FilteredMachine, bounding: b
       ranges.push({ from, code });
   };
   for (let number = 0; number <= last; number++) add(number, codeOfCall(number));
-  // Younger than the profile: programs then do without, but not if they hear that they may not.
+  // Calls newer than the profile return ENOSYS, because programs fall back on that but not on EPERM.
   const isRefused = (profile.usual & 0x7fff_0000) === ACTIONS.SCMP_ACT_ERRNO;
   const later = [statement(OP.return, isRefused ? ACTIONS.SCMP_ACT_ERRNO | ENOSYS : profile.usual)];
   add(last + 1, later);
@@ -83,7 +86,7 @@ function rangesOf(profile: SeccompProfile, machine: FilteredMachine, bounding: b
   return ranges;
 }
 
-/** The filter holds already when the container's program is to start. */
+/** Requires execve to be allowed, because the filter is installed before the program starts. */
 function checkStart([first]: readonly Instruction[]): void {
   if (first?.code === OP.return && strictness(first.value) < strictness(ACTIONS.SCMP_ACT_LOG))
     throw new MesoError('LAUNCH_FAILED', 'the profile lets no program start: it must allow execve');
@@ -100,7 +103,7 @@ function rulesByNumber(
     for (const name of rule.names) {
       const number = machine.calls.get(name);
       if (number !== undefined) found.set(number, [...(found.get(number) ?? []), rule]);
-      // One that would be allowed stays forbidden, which is safe.
+      // Skipping a more permissive rule for an unknown call is safe. Skipping a stricter one is not.
       else if (strictness(rule.action) < strictness(usual) && !isForeign(name))
         throw new MesoError('LAUNCH_FAILED', `the profile forbids the system call "${name}", which is not known here`);
     }
@@ -127,7 +130,7 @@ function isSince([major, minor]: readonly [number, number], [leastMajor, leastMi
   return major > leastMajor || (major === leastMajor && minor >= leastMinor);
 }
 
-/** Less is stricter, as for the kernel. */
+/** Returns the kernel's precedence of an action. Lower is stricter. */
 function strictness(action: number): number {
   return (action & 0xffff_0000) | 0;
 }
@@ -141,7 +144,7 @@ function codeOf(rules: readonly Rule[], usual: number): readonly Instruction[] {
   ];
 }
 
-/** What it jumps over lies right behind it: the lower half. */
+/** Emits a binary search. The lower half directly follows each comparison. */
 function treeOf(ranges: readonly Range[]): readonly Instruction[] {
   const middle = ranges.length >> 1;
   const first = ranges[middle];

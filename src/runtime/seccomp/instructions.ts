@@ -1,15 +1,15 @@
-/** Instructions of classic BPF, and what conditions on arguments of system calls are made of: 64 bits, of which it compares 32 at a time. Pure. */
+/** Classic BPF instructions, and comparisons of 64-bit system call arguments in 32-bit halves. Pure. */
 import type { Condition, Rule } from './profile.js';
 
 export interface Instruction {
   readonly code: number;
-  /** How many of the next to leave out, if a comparison holds and if not. */
+  /** Number of instructions to skip if the comparison is true (`yes`) or false (`no`). */
   readonly yes: number;
   readonly no: number;
   readonly value: number;
 }
 
-/** A word of `struct seccomp_data`, by its place. */
+/** Opcode that loads a word of `struct seccomp_data` by offset. */
 export const LOAD = 0x20;
 export const OP = { skip: 0x05, equal: 0x15, above: 0x25, atLeast: 0x35, mask: 0x54, return: 0x06 } as const;
 
@@ -24,11 +24,11 @@ export function jump(code: number, value: number, yes: number, no: number): Inst
   return { code, yes, no, value };
 }
 
-/** Where a comparison leads: to the next instruction, behind the condition that holds, or behind the rule whose condition does not. */
+/** A jump target: the next instruction, the end of the satisfied condition, or the end of the failed rule. */
 type Way = 'next' | 'holds' | 'fails';
 type Step = readonly [code: number, value: bigint, yes?: Way, no?: Way];
 
-/** Returns the rule's action if all its conditions hold; else what follows it runs. */
+/** Emits code that returns the rule's action if all conditions hold, and otherwise falls through. */
 export function conditionsCode({ action, conditions }: Rule): readonly Instruction[] {
   const parts = conditions.map(stepsOf);
   const length = parts.flat().length + 1;
@@ -51,7 +51,7 @@ function stepsOf({ index, operator, other, value }: Condition): readonly Step[] 
     [LOAD, place + 4n],
   ];
   const [low, high] = [value & MOST, value >> 32n];
-  /** Of the low half, if the high ones are equal. */
+  /** Compares the high halves, then the low halves with `code` if those are equal. */
   const compare = (code: number, isWanted: boolean): readonly Step[] => {
     const [yes, no]: readonly [Way, Way] = isWanted ? ['holds', 'fails'] : ['fails', 'holds'];
     return [loadHigh, [OP.above, high, yes, 'next'], [OP.equal, high, 'next', no], loadLow, [code, low, yes, no]];

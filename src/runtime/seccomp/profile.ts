@@ -1,6 +1,6 @@
 /**
- * A seccomp profile in the format of Docker and Podman: which system calls the programs of a container can make. What is not known in it is an error,
- * unless it only explains. Pure.
+ * Parses seccomp profiles in the format of Docker and Podman. Unknown values are errors unless they are only
+ * descriptive. Pure.
  */
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
@@ -9,18 +9,18 @@ import { type CapabilityName, capabilitiesNamed, findCapability } from '../capab
 
 export type Operator = 'NE' | 'LT' | 'LE' | 'EQ' | 'GE' | 'GT' | 'MASKED_EQ';
 
-/** On one argument of the call. */
+/** A comparison on one system call argument. */
 export interface Condition {
   readonly index: number;
   readonly operator: Operator;
-  /** With MASKED_EQ the mask, and `other` what is to be left. */
+  /** The operand. For MASKED_EQ it is the mask, and `other` is the expected result. */
   readonly value: bigint;
   readonly other: bigint;
 }
 
-/** Empty: whatever there is. */
+/** A rule's `includes` or `excludes` selector. Empty fields impose no condition. */
 export interface Circumstances {
-  /** A set (capability-sets.ts). */
+  /** A capability bit set (`capability-sets.ts`). */
   readonly capabilities: bigint;
   readonly architectures: readonly string[];
   readonly leastKernel?: readonly [major: number, minor: number] | undefined;
@@ -76,7 +76,7 @@ function ruleOf(written: unknown, place: string): Rule {
   const conditions = itemsOf(rule.args, `${place}.args`).map((one, index) =>
     conditionOf(one, `${place}.args[${index}]`),
   );
-  // Docker takes the second for another rule, and readers take it for one more condition.
+  // This is ambiguous: Docker combines the conditions with OR, but readers expect AND.
   if (new Set(conditions.map(({ index }) => index)).size < conditions.length)
     throw fault(`${place}.args has two conditions on one argument: write two rules`);
   return {

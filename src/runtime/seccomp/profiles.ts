@@ -1,4 +1,4 @@
-/** The seccomp profiles of an agent: files of one directory, read at each launch, so that a change counts from the next one on. */
+/** Loads seccomp profiles from a directory at each launch, so that edits apply to the next launch. */
 import { readFileSync, statSync } from 'node:fs';
 import { release } from 'node:os';
 import { join } from 'node:path';
@@ -10,9 +10,9 @@ import { parseProfile, type SeccompProfile } from './profile.js';
 import { readSystemCalls } from './system-calls.js';
 
 export interface SeccompSettings {
-  /** undefined: there are none. */
+  /** The profile directory, if any. */
   readonly seccompConfigDir?: string | undefined;
-  /** Of containers that ask for none; undefined: they have no filter. */
+  /** The default profile. Undefined means no filter. */
   readonly seccompProfileName?: string | undefined;
 }
 
@@ -35,7 +35,7 @@ export class SeccompProfiles {
     this.#machine = machine;
   }
 
-  /** Throws where the profile of all containers cannot be used: no task is to be the first to find out. */
+  /** Throws if the default profile is unusable, so that the agent fails at startup instead of at a launch. */
   static async open(settings: SeccompSettings, supervisorPath: string): Promise<SeccompProfiles> {
     const { seccompConfigDir: directory } = settings;
     if (directory !== undefined && statSync(directory, { throwIfNoEntry: false })?.isDirectory() !== true)
@@ -54,7 +54,7 @@ export class SeccompProfiles {
     return profiles;
   }
 
-  /** undefined: no filter. Throws LAUNCH_FAILED. */
+  /** Returns the filter compiler for a container, or undefined if it is unconfined. Throws LAUNCH_FAILED. */
   findFor(asked: mesos.SeccompInfo | undefined): FilterFor | undefined {
     const { profile_name: name, unconfined } = asked ?? {};
     if (unconfined === true && name !== undefined)
@@ -83,12 +83,12 @@ export class SeccompProfiles {
     }
   }
 
-  /** Most containers can have the same capabilities. */
+  /** Caches compiled filters by bounding set, which most containers share. */
   #filterOf(name: string, profile: SeccompProfile): FilterFor {
     const made = new Map<bigint, Buffer>();
     return (bounding) => {
       const filter = made.get(bounding) ?? compileNamed(name, () => compileFilter(profile, this.#machine, bounding));
-      // Tasks choose among very many.
+      // Limit the cache, because tasks can request arbitrary sets.
       if (made.size === MOST_KEPT) made.clear();
       made.set(bounding, filter);
       return filter;

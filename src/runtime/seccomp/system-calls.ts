@@ -1,6 +1,6 @@
 /**
- * The system calls of this machine: `npm run build` takes their numbers from the compiler's headers (supervisor/build.mjs). Whoever writes a profile
- * may name others as well, for other machines.
+ * System call numbers of this architecture, extracted from the compiler's headers by supervisor/build.mjs. Profiles may
+ * also name calls of other architectures.
  */
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -21,7 +21,7 @@ export async function readSystemCalls(supervisorPath: string): Promise<SystemCal
   }
 }
 
-/** Whether a call that is not here exists on other machines. */
+/** Whether the system call exists only on some architectures. */
 export function isForeign(name: string): boolean {
   return FOREIGN.has(name);
 }

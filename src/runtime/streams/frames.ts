@@ -17,7 +17,7 @@ export interface ContainerOutput {
   readonly data: Buffer;
 }
 
-/** Without data: the end of the input. */
+/** Encodes a stdin frame. Empty data means EOF. */
 export function encodeInput(data: Uint8Array): Buffer {
   const frame = Buffer.allocUnsafe(HEADER_BYTES + data.length);
   frame.writeUInt8(REQUEST.input, 0);
@@ -35,12 +35,12 @@ export function encodeWindow(size: WindowSize): Buffer {
   return frame;
 }
 
-/** The kernel keeps 16 bits. */
+/** Clamps a terminal dimension to the kernel's 16 bits. */
 export function clampSize(cells: number): number {
   return Math.max(0, Math.min(0xffff, Math.trunc(cells)));
 }
 
-/** Cuts a byte stream into what was written, in order. Nothing is held back to complete a frame, and nothing is copied. */
+/** Decodes output frames without copying. Partial frames are emitted immediately. */
 export class OutputDecoder {
   readonly #header = Buffer.alloc(HEADER_BYTES);
   #headerBytes = 0;

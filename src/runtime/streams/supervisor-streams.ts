@@ -1,4 +1,4 @@
-/** The standard streams of a program whose container has a supervisor, by a connection to that. */
+/** A program's standard streams, over a socket to its supervisor. */
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { MesoError, messageOf } from '../../base/error.js';
@@ -17,7 +17,7 @@ export class SupervisorStreams implements ContainerStreams {
     socket.on('error', () => socket.destroy());
   }
 
-  /** `recordDir`: of a container that was launched with `streams`. Throws NOT_FOUND where no supervisor listens. */
+  /** Connects to a container launched with `streams`. Throws NOT_FOUND if no supervisor listens in `recordDir`. */
   static async open(recordDir: string): Promise<SupervisorStreams> {
     try {
       const socket = dialIn(recordDir, SOCKET_NAME);

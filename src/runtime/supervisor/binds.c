@@ -1,4 +1,7 @@
-/* Not with <sys/mount.h>: older C libraries lack half of this, newer ones clash with the header of the kernel. */
+/*
+ * Do not include <sys/mount.h>: older C libraries lack the new mount API, and newer ones conflict with the kernel
+ * header.
+ */
 #define _GNU_SOURCE
 #include "binds.h"
 

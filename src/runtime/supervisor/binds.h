@@ -1,7 +1,4 @@
-/*
- * Binds: what lies at one place seen at another. The copy hangs nowhere at first, so it has its flags before anybody sees it, with all that is
- * mounted below it.
- */
+/* Bind mounts. A tree is cloned detached, so it and its submounts have their flags before they become visible. */
 #ifndef MESOCTL_BINDS_H
 #define MESOCTL_BINDS_H
 
@@ -9,19 +6,19 @@
 
 #include "plan.h"
 
-/* All return -1 with errno on failure. What is bound, opened as a place: a file or a directory. */
+/* Opens the source of a bind with O_PATH. All functions here return -1 and set errno on failure. */
 int bind_source(const struct plan *plan, const struct mount_step *step);
-/* `flags`: MS_REC, MOUNT_KEEPS_IDS, and those that a mount has by itself. */
+/* Creates a detached bind mount. `flags` may contain MS_REC, MOUNT_KEEPS_IDS and OWN_FLAGS. */
 int bind_clone(int source, uint64_t flags);
-/* By which user namespace MOUNT_KEEPS_IDS is meant from now on. */
+/* Sets the user namespace for later MOUNT_KEEPS_IDS mounts. */
 void bind_for(int users);
-/* The same, with the owners that files have in that user namespace. */
+/* Like `bind_clone`, but idmapped with the user namespace `users`. */
 int bind_shifted(int source, uint64_t flags, int users);
 int bind_attach(int tree, int target);
-/* All of it, onto an open place. */
+/* Opens, clones and attaches a bind mount at the descriptor `target`. */
 int bind_at(const struct plan *plan, const struct mount_step *step, int target);
 
-/* Those flags of mount(2) that a mount has by itself: read-only, nosuid, nodev, noexec. Attributes of mounts have the same numbers. */
+/* The per-mount flags: read-only, nosuid, nodev and noexec. MS_* and MOUNT_ATTR_* use the same values. */
 #define OWN_FLAGS 15u
 
 #endif

@@ -1,6 +1,6 @@
-// `build.mjs [DIRECTORY]` compiles the supervisor, statically, so that it starts fast and runs in any mount namespace; and beside it
-// writes down the numbers of its system calls, as the compiler's headers have them. Into dist/supervisor/ARCH for this machine;
-// CC names another compiler. Does nothing when the program is newer than its sources.
+// `build.mjs [DIRECTORY]` links the supervisor statically, so that it starts fast and runs in any mount namespace, and
+// extracts the system call numbers from the compiler's headers. The default directory is dist/supervisor/ARCH, and CC
+// selects the compiler. Does nothing if the output is up to date.
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
@@ -37,7 +37,7 @@ function isUpToDate(inputs) {
   return inputs.every((path) => statSync(path).mtimeMs <= builtMs);
 }
 
-/** By name. Some are defined by way of another name, which both kinds of machines have (__NR3264_). */
+/** Returns system call numbers by name, resolving the __NR3264_ aliases. */
 function readSystemCalls(compiler) {
   const { stdout } = spawnSync(compiler, ['-E', '-dM', '-'], { input: '#include <sys/syscall.h>\n', encoding: 'utf8' });
   const defined = new Map([...stdout.matchAll(/^#define (__NR\w+) (\w+)$/gm)].map(([, name, value]) => [name, value]));
@@ -59,7 +59,7 @@ if (process.platform !== 'linux') {
     fail('no C compiler found. On Debian or Ubuntu: apt-get install gcc libc6-dev linux-libc-dev');
   mkdirSync(outputDir, { recursive: true });
   const temporary = `${output}.${process.pid}`;
-  // By their names alone, and in one order: the program is the same wherever the sources lie.
+  // Sorted relative names make the build reproducible in any directory.
   const sources = inputs.filter((path) => path.endsWith('.c')).map((path) => basename(path));
   const args = [...FLAGS, '-static', '-s', '-o', temporary, ...sources.sort()];
   const result = spawnSync(compiler, args, { cwd: sourceDir, stdio: 'inherit' });
