@@ -1,4 +1,4 @@
-/** Why an archive cannot be unpacked, in words that follow its name. Pure. */
+/** The error for an archive that cannot be unpacked. Callers prefix its message with the archive's name. Pure. */
 export class ArchiveFailure extends Error {
   override readonly name = 'ArchiveFailure';
 }

@@ -1,8 +1,8 @@
-/** Reads a stream in pieces of the size that its format asks for. Holds one chunk of it, and the piece that is asked for. */
+/** Reads exact byte counts from a stream. Only the current chunk and the requested bytes are held in memory. */
 import { ArchiveFailure } from './archive-failure.js';
 
 export type Bytes = AsyncIterable<Buffer> & {
-  /** Leaves out so many of the bytes that did not come yet, without reading them. */
+  /** Skips the next `length` bytes of the source without reading them. */
   skip?(length: number): void;
 };
 
@@ -31,7 +31,7 @@ export class ByteReader {
     return bytes;
   }
 
-  /** Exactly `length` bytes; undefined: the stream is over. The caller bounds `length`. */
+  /** Returns exactly `length` bytes, or undefined at the end of the stream. The caller must limit `length`. */
   async take(length: number): Promise<Buffer | undefined> {
     if (this.#chunk.length === 0 && !(await this.#more())) return undefined;
     if (this.#chunk.length >= length) return this.#cut(length);
@@ -40,7 +40,7 @@ export class ByteReader {
     return Buffer.concat(pieces);
   }
 
-  /** The next `length` bytes as they come. Must be read to its end. */
+  /** Streams the next `length` bytes. The caller must consume all of them. */
   async *stream(length: number): AsyncGenerator<Buffer> {
     for (let missing = length; missing > 0; ) {
       if (this.#chunk.length === 0 && !(await this.#more())) throw new ArchiveFailure('the archive is cut off');
@@ -59,12 +59,12 @@ export class ByteReader {
     }
   }
 
-  /** Reads what is left, but for `most` bytes only: whether a packed stream was whole is known at its end. */
+  /** Discards the rest of the stream, up to about `most` bytes. A decompressor verifies integrity only at the end. */
   async finish(most: number): Promise<void> {
     for (let read = 0; read < most && (await this.#more()); ) read += this.#cut(this.#chunk.length).length;
   }
 
-  /** Lets go of the stream. */
+  /** Closes the source stream. */
   async close(): Promise<void> {
     await this.#chunks.return?.();
   }

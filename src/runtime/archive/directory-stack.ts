@@ -1,8 +1,9 @@
 /**
- * Enters directories below one directory and nowhere else, whatever names an archive gives: each is opened relative to the open directory it is
- * in, and no link is ever followed. The way to the last one stays open, as the next entry of an archive is mostly near it.
+ * Opens directories confined to one root, whatever paths an archive contains. Each is opened relative to its open
+ * parent, without following links. The last path stays open, because the next archive entry is usually nearby.
  *
- * Synchronous on purpose: it runs in processes of its own, and a thread for each of the many small calls would cost more than they do.
+ * The calls are synchronous: this code runs in worker processes, and the thread pool would cost more than the many
+ * small calls themselves.
  */
 import { closeSync, constants, mkdirSync, openSync } from 'node:fs';
 import { bytesOfPath } from './raw-name.js';
@@ -13,14 +14,15 @@ export class DirectoryStack {
   readonly root: number;
   readonly #open: { readonly name: string; readonly descriptor: number }[] = [];
 
-  /** `directory` must lie where only the agent can write. */
+  /** `directory` must be in a location that only the agent can write to. */
   constructor(directory: string) {
     this.root = openSync(directory, FLAGS);
   }
 
   /**
-   * A descriptor that is good until the next call. Missing directories are made where `beforeMaking` is given, which is told their paths and may throw. Throws what the
-   * system says; ENOTDIR or ELOOP where a file or a link is in the way.
+   * Opens a directory and returns a descriptor that is valid until the next call. If `beforeMaking` is given, missing
+   * directories are created; it receives each path first and may throw. Throws system errors: ENOTDIR or ELOOP if a
+   * component is a file or a link.
    */
   enter(components: readonly string[], beforeMaking?: (path: readonly string[]) => void): number {
     this.#close(this.#common(components));
@@ -37,7 +39,7 @@ export class DirectoryStack {
     return bytesOfPath(`/proc/self/fd/${directory}/${name}`);
   }
 
-  /** Stays at its top: a directory on its way may be removed now. */
+  /** Closes all directories except the root, so that they can be removed. */
   leave(): void {
     this.#close(0);
   }

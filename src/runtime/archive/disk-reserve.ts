@@ -1,8 +1,11 @@
-/** Who unpacks leaves some of the disk free: what does not fit must not take the disk from tasks that run. */
+/** Keeps some disk space free during unpacking, so that an oversized archive cannot starve running tasks. */
 import { statfsSync } from 'node:fs';
 import { ArchiveFailure } from './archive-failure.js';
 
-/** Looked at so often, and this much stays free: more than the agent wants to have for new tasks. */
+/**
+ * How often free space is checked, and how much must remain. The reserve exceeds what the agent requires to accept new
+ * tasks.
+ */
 const BYTES_BETWEEN_LOOKS = 1 << 20;
 const FILES_BETWEEN_LOOKS = 64;
 const LEAST_BYTES = { usual: 32 << 20, small: 2 << 20 };
@@ -12,7 +15,7 @@ const LEAST_PART = 0.02;
 
 export class NoRoom extends ArchiveFailure {}
 
-/** Whether it would have gone well with more room on the disk. */
+/** Whether the error, or one of its causes, means that the disk is full. */
 export function isForWantOfRoom(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
   return error instanceof NoRoom || (error as NodeJS.ErrnoException).code === 'ENOSPC' || isForWantOfRoom(error.cause);
@@ -22,10 +25,12 @@ export class DiskReserve {
   #bytes = 0;
   #files = 0;
 
-  /** Of the file system that `path` is on. */
+  /** `path` is any path on the file system to monitor. */
   constructor(private readonly path: string) {}
 
-  /** Before they are written. Throws NoRoom where they would take what stays free. */
+  /**
+   * Accounts for bytes and files that are about to be written. Throws `NoRoom` once free space is below the reserve.
+   */
   spend(bytes: number, files: number): void {
     // Each tiny segment of a sparse file can take a whole block.
     this.#bytes += Math.max(bytes, BLOCK_BYTES);

@@ -1,4 +1,4 @@
-/** Names of entries in archives, as whoever unpacks them takes them: places below one directory, and nowhere else. Pure but for Buffer. */
+/** Validates the paths of archive entries and confines them to the target directory. Pure except for Buffer. */
 import { ArchiveFailure } from './archive-failure.js';
 import { namesInPath } from './raw-name.js';
 
@@ -6,8 +6,9 @@ export const MAX_DEPTH = 256;
 const MAX_SHOWN_CHARS = 100;
 
 /**
- * Every name begins at `place`, one with a leading slash too, as for tar. `.` and doubled slashes mean nothing; none is left of `place` itself.
- * Throws ArchiveFailure for what leads out of it.
+ * Splits an entry's path into components relative to the target directory, which `place` names in errors. As in tar,
+ * leading and repeated slashes and `.` are ignored; the target itself has no components. Throws ArchiveFailure if the
+ * path escapes it.
  */
 export function componentsIn(place: string, path: string): readonly string[] {
   const components = namesInPath(path).filter((part) => part !== '' && part !== '.');
@@ -21,7 +22,7 @@ export function noFileName(path: string): ArchiveFailure {
   return new ArchiveFailure(`${shortName(path)} is no name of a file`);
 }
 
-/** For people. */
+/** Quotes and truncates a path for an error message. */
 export function shortName(path: string): string {
   return JSON.stringify(path.length > MAX_SHOWN_CHARS ? `${path.slice(0, MAX_SHOWN_CHARS)}...` : path);
 }

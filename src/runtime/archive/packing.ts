@@ -1,6 +1,6 @@
 /**
- * How bytes are packed, told by their first ones: names and media types lie. What Node cannot unpack goes through a program of this machine,
- * which sees nothing but bytes.
+ * Detects compression by magic bytes, because file names and media types are unreliable, and decompresses. Formats that
+ * Node lacks are piped through an external program, which sees only the byte stream.
  */
 import { pipeline } from 'node:stream';
 import { pipeline as feed } from 'node:stream/promises';
@@ -13,7 +13,7 @@ import { splitZstdFrames } from './zstd-frames.js';
 
 export type Packing = 'gzip' | 'bzip2' | 'xz' | 'zstd';
 
-/** So many of the first bytes tell. */
+/** Number of leading bytes needed to detect the compression format. */
 export const HEAD_BYTES = 10;
 const MAGIC: readonly (readonly [hex: RegExp, packing: Packing])[] = [
   [/^1f8b/, 'gzip'],
@@ -27,26 +27,29 @@ const CHUNK_BYTES = 256 * 1024;
 /** xz would take as much memory as an archive asks for. */
 const XZ_DEFAULTS = '--memlimit-decompress=256MiB';
 
-/** This machine does not have the program that unpacks such bytes. */
+/** Thrown when the required decompression program is not installed. */
 export class MissingProgram extends ArchiveFailure {}
 
-/** undefined: they are as they are. */
+/** Returns the compression format, or undefined for uncompressed data. */
 export function packingOf(head: Buffer): Packing | undefined {
   const hex = head.toString('hex', 0, HEAD_BYTES);
   return MAGIC.find(([magic]) => magic.test(hex))?.[1];
 }
 
-/** Throws MissingProgram before the first byte, ArchiveFailure for what cannot be unpacked, and what `source` throws. */
+/**
+ * Decompresses `source`. Throws MissingProgram before the first byte, ArchiveFailure for invalid data, and any error of
+ * `source`.
+ */
 export function unpacked(source: Bytes, packing: Packing | undefined): Bytes {
   if (packing === undefined) return source;
   const unpacker =
     packing === 'gzip' ? zlib.createGunzip({ chunkSize: CHUNK_BYTES }) : packing === 'zstd' ? createZstd() : undefined;
   if (unpacker === undefined) return unpackedBy(packing, source);
-  // Its failure comes out of the stream itself.
+  // Pipeline errors surface through the returned stream.
   return pipeline(packing === 'zstd' ? splitZstdFrames(source) : source, unpacker, () => undefined);
 }
 
-/** Node has it from 22.15 on. */
+/** Returns a zstd decompressor, or undefined before Node 22.15. */
 function createZstd(): zlib.Gunzip | undefined {
   const { createZstdDecompress } = zlib as {
     readonly createZstdDecompress?: (options: { readonly chunkSize: number }) => zlib.Gunzip;
@@ -83,7 +86,7 @@ async function* unpackedBy(program: string, source: Bytes): AsyncGenerator<Buffe
   }
 }
 
-/** Tells what the source itself throws: a pipe also breaks because its reader has ended. */
+/** Reports errors of the source itself, to distinguish them from a pipe that broke because its reader exited. */
 async function* watched(source: Bytes, onFailure: (error: Error) => void): AsyncGenerator<Buffer> {
   try {
     yield* source;

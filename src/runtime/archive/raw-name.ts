@@ -1,6 +1,6 @@
 /**
- * Names of files are bytes, and in old archives often no UTF-8. As text each such byte is half of a surrogate pair, which no text has: so the
- * file is called as it was when it was packed, and two names never become one.
+ * Lossless conversion between file names and strings. Names are bytes, and in old archives often not UTF-8. Such bytes
+ * are mapped to lone surrogates, which valid text never contains, so names are preserved and never collide.
  */
 import { isUtf8 } from 'node:buffer';
 
@@ -13,14 +13,17 @@ export function textOfName(name: Buffer): string {
   return Array.from(name, (byte) => String.fromCharCode(byte < 0x80 ? byte : BASE + byte)).join('');
 }
 
-/** A path with such names, as the system takes it. */
+/** Converts a path with surrogate escapes back to bytes for a system call. */
 export function bytesOfPath(path: string): Buffer {
   if (!ANY_HALF.test(path)) return Buffer.from(path);
   const bytesOf = (char: string) => (HALF.test(char) ? Buffer.of(char.charCodeAt(0) - BASE) : Buffer.from(char));
   return Buffer.concat(Array.from(path, bytesOf));
 }
 
-/** Its names, each written as if it stood alone: a path that came as a whole may have one that is text in halves, too. */
+/**
+ * Splits a path and decodes each component separately. Decoding the path as a whole may have escaped components that
+ * are valid UTF-8.
+ */
 export function namesInPath(path: string): readonly string[] {
   const names = path.split('/');
   return ANY_HALF.test(path) ? names.map((name) => textOfName(bytesOfPath(name))) : names;

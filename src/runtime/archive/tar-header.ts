@@ -1,32 +1,35 @@
-/** Headers of tar archives: the old form, POSIX ustar and pax, and GNU's. What cannot be right is refused. Pure but for Buffer. */
+/** Parses and validates tar headers in the V7, POSIX ustar, pax and GNU formats. Pure except for Buffer. */
 import { ArchiveFailure } from './archive-failure.js';
 import { textOfName } from './raw-name.js';
 
 export const TAR_BLOCK_BYTES = 512;
 
 export interface TarHeader {
-  /** One character; a NUL of old archives is a `0`. */
+  /** The one-character type flag. The NUL of old archives is normalized to `0`. */
   readonly type: string;
   readonly path: string;
   readonly linkPath: string;
   readonly size: number;
   readonly mode: number;
-  /** NaN: what it says is no number; whoever unpacks for a user of its own does not care. */
+  /**
+   * The owner's user id, or NaN if the field is not a number. That is harmless for callers that choose the owner
+   * themselves.
+   */
   readonly uid: number;
   readonly gid: number;
   readonly mtimeSecs: number;
-  /** Of character and block devices. */
+  /** Device numbers of a character or block device. */
   readonly device: { readonly major: number; readonly minor: number };
   /** Extended attributes of the file by their names. */
   readonly extended: ReadonlyMap<string, string>;
 }
 
-/** What an extended header says of the next entry, or of all that follow. */
+/** Records of an extended header, which apply to the next entry or to all following entries. */
 export type TarAttributes = ReadonlyMap<string, string>;
 
 const NOTHING: ReadonlyMap<string, string> = new Map();
 
-/** undefined: the block of zeros at the end. */
+/** Parses a header block. Returns undefined for the zero block that terminates the archive. */
 export function parseTarHeader(block: Buffer): TarHeader | undefined {
   const sums = sumsOf(block);
   if (sums.unsigned === 8 * 32) return undefined;
@@ -34,7 +37,7 @@ export function parseTarHeader(block: Buffer): TarHeader | undefined {
   const prefix = prefixOf(block);
   const name = textAt(block, 0, 100);
   const type = String.fromCharCode(block[156] || 0x30);
-  // Others have anything there.
+  // Other entry types may have garbage in the device fields.
   const isDevice = type === '3' || type === '4';
   return {
     type,
@@ -76,7 +79,7 @@ function prefixOf(block: Buffer): string {
 
 /** The prefix of the pax records that describe a sparse file. */
 export const SPARSE = 'GNU.sparse.';
-/** What comes before the name of an extended attribute of the file. */
+/** The prefix of the pax records that hold extended attributes. */
 const EXTENDED = 'SCHILY.xattr.';
 const KNOWN: readonly string[] = [
   'path',
@@ -90,7 +93,7 @@ const KNOWN: readonly string[] = [
 /** Sparse format 0.0 repeats these two records for each segment. Their values are joined into the map of format 0.1. */
 const SPARSE_SEGMENT: readonly string[] = [`${SPARSE}offset`, `${SPARSE}numbytes`];
 
-/** `LENGTH NAME=VALUE\n`, again and again. Only what is used is kept: an archive may have any number of others. */
+/** Parses `LENGTH NAME=VALUE\n` records. Unused records are dropped, because their number is unlimited. */
 export function parsePaxRecords(data: Buffer, withExtended = false): TarAttributes {
   const records = new Map<string, string>();
   const sparseMap: string[] = [];
@@ -133,7 +136,7 @@ function countOf(text: string | undefined): number | undefined {
   return text === undefined ? undefined : Number(text);
 }
 
-/** With the field of the sum itself as blanks; some old programs added signed bytes. */
+/** Computes the header checksum, with the checksum field taken as spaces. Some old programs summed signed bytes. */
 function sumsOf(block: Buffer): { readonly unsigned: number; readonly signed: number } {
   let unsigned = 8 * 32;
   let signed = unsigned;
@@ -166,7 +169,7 @@ export function countAt(block: Buffer, start: number, length: number): number {
   return value;
 }
 
-/** Octal digits, or where these do not suffice, binary after a first byte of 0x80, or 0xff for numbers below zero. */
+/** Reads a numeric field: octal digits, or binary if the first byte is 0x80 (large) or 0xff (negative). */
 function numberAt(block: Buffer, start: number, length: number): number {
   const first = block[start];
   const value =

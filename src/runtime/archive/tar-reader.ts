@@ -1,6 +1,6 @@
 /**
- * The entries of a tar archive as it comes, with what extended headers say of them; of extended attributes only where they are asked for, and
- * of one file each: those of all files would have no bound.
+ * Streams the entries of a tar archive with their extended headers applied. Extended attributes are read only on
+ * request and only from per-file headers, because global ones could accumulate without limit.
  */
 
 import { ArchiveFailure } from './archive-failure.js';
@@ -33,7 +33,7 @@ export interface TarEntry extends TarHeader {
 export class TarReader {
   readonly #reader: ByteReader;
   #ofAll: TarAttributes = new Map();
-  /** Of the last entry, with what fills its last block. */
+  /** Unread data and block padding of the current entry. */
   #unread = { bytes: 0, padding: 0 };
   /** Alternating offsets and lengths of the current entry's data. */
   #segments: readonly number[] = [];
@@ -45,12 +45,12 @@ export class TarReader {
     this.#reader = new ByteReader(source);
   }
 
-  /** In the archive: after `next` the place of the data. */
+  /** The offset in the archive. After `next`, this is where the entry's data starts. */
   get position(): number {
     return this.#reader.position;
   }
 
-  /** undefined: that was all. What is left of the data of the last entry is skipped. */
+  /** Returns the next entry, or undefined at the end. Skips unread data of the previous entry. */
   async next(): Promise<TarEntry | undefined> {
     const attributes = new Map<string, string>();
     for (;;) {
@@ -102,12 +102,12 @@ export class TarReader {
     }
   }
 
-  /** After the last entry: whether a packed stream was whole is known at its end. */
+  /** Drains the stream after the last entry, so that the decompressor verifies its integrity. */
   async finish(): Promise<void> {
     await this.#reader.finish(MAX_PADDING_BYTES);
   }
 
-  /** Lets go of the stream. */
+  /** Closes the source stream. */
   async close(): Promise<void> {
     await this.#reader.close();
   }

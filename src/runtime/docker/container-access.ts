@@ -1,4 +1,4 @@
-/** How others than the task get at a container of the engine: with programs beside it, by its streams and at its ports. */
+/** Access to a running Docker container: exec processes, standard streams and ports. */
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import type { Clock } from '../../base/clock.js';
@@ -22,14 +22,14 @@ export interface ContainerAccessOptions {
   readonly clock: Clock;
 }
 
-/** A container as it was last seen; undefined: nobody knows whether it runs. */
+/** The last inspection result of a container. Undefined if its state is unknown. */
 type Seen = EngineContainer | undefined;
 
 export class ContainerAccess {
   readonly #engine: Engine;
   readonly #execs: Execs;
   readonly #ports: ContainerPorts;
-  /** Of tasks that people may attach to, by the name of the container. */
+  /** Streams of attachable tasks, by container name. */
   readonly #streams = new Map<string, Promise<TaskStreams>>();
 
   constructor({ maxLogFiles, maxLogSizeBytes, recordDir, ...options }: ContainerAccessOptions) {
@@ -38,12 +38,12 @@ export class ContainerAccess {
     this.#ports = new ContainerPorts(join(recordDir, 'ports'));
   }
 
-  /** Whether it is a program beside a task. */
+  /** Whether the id belongs to an exec process. */
   has(containerId: string): boolean {
     return this.#execs.has(containerId);
   }
 
-  /** A program beside the task of `host`. */
+  /** Starts an exec process in the container `host`. */
   launch(
     spec: ContainerSpec & { readonly joins: string },
     host: Seen,
@@ -54,22 +54,22 @@ export class ContainerAccess {
     return this.#execs.launch(spec, initOf(host), starting);
   }
 
-  /** A program beside a task. */
+  /** Signals an exec process. */
   signal(containerId: string, signalNumber: number): Promise<void> {
     return this.#execs.signal(containerId, signalNumber);
   }
 
-  /** Before the task begins, so that nothing of what it shows is lost. Throws what the engine says. */
+  /** Attaches to a task before it starts, so that no output is lost. Throws Docker's errors. */
   async openStreams(name: string, { terminal }: NonNullable<ContainerSpec['streams']>): Promise<void> {
     await this.#findStreams(name, terminal !== undefined);
   }
 
-  /** Of a terminal whose task has begun. */
+  /** Sets the initial terminal size after the task has started. */
   async resize(name: string, { terminal }: NonNullable<ContainerSpec['streams']>): Promise<void> {
     if (terminal !== undefined) (await this.#streams.get(name))?.resize(terminal);
   }
 
-  /** Takes over from an earlier agent, whose programs beside tasks are ended. `hosts`: containers that run, by their ids. */
+  /** Recovers after an agent restart and kills leftover exec processes. `hosts` holds the running containers by id. */
   async recover(hosts: ReadonlyMap<string, EngineContainer>): Promise<void> {
     const inits = new Map(Array.from(hosts, ([containerId, found]) => [containerId, initOf(found)]));
     const terminals = [...hosts.values()].filter(({ Config }) => Config.Tty);
@@ -80,7 +80,7 @@ export class ContainerAccess {
     ]);
   }
 
-  /** Of a program beside a task, or of the task in `found` itself. Throws NOT_FOUND. */
+  /** Returns the streams of an exec process, or of the task in `found`. Throws NOT_FOUND. */
   async attach(containerId: string, found: Seen): Promise<ContainerStreams> {
     if (this.has(containerId)) return this.#execs.attach(containerId);
     if (found?.Config.OpenStdin !== true)
@@ -88,17 +88,18 @@ export class ContainerAccess {
     return (await this.#findStreams(found.Name.slice(1), found.Config.Tty)).attach();
   }
 
-  /** As `Containerizer.dial`. */
+  /** Connects to an address in the container's network. See `Containerizer.dial`. */
   dial(found: EngineContainer, address: Address): Duplex {
     const { HostConfig, NetworkSettings } = found;
     if (HostConfig.NetworkMode === 'host') return dial(address);
     const own = Object.values(NetworkSettings.Networks ?? {}).find(({ IPAddress }) => IPAddress)?.IPAddress;
-    // Only root gets into its network. From outside it is at least seen by who listens on all addresses.
+    // Only root can enter the network namespace. The container's IP address at least reaches servers that listen on all
+    // addresses.
     if (process.geteuid?.() !== 0 && own !== undefined) return dial({ host: own, port: address.port });
     return this.#ports.dial(initOf(found), address);
   }
 
-  /** The container has ended. */
+  /** Releases the streams and port connections of a container that has exited. */
   async leave(name: string, found: Seen): Promise<void> {
     const streams = this.#streams.get(name);
     this.#streams.delete(name);
@@ -106,7 +107,7 @@ export class ContainerAccess {
     (await streams)?.finish();
   }
 
-  /** Tasks go on. */
+  /** Closes all connections and kills exec processes. Tasks keep running. */
   async close(): Promise<void> {
     const left = Array.from(this.#streams.values(), async (streams) => (await streams).close());
     await Promise.allSettled([...left, this.#execs.close(), this.#ports.close()]);

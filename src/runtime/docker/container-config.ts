@@ -1,6 +1,6 @@
 /**
- * From what the agent is asked for to what it asks a Docker engine for: the body of /containers/create. The task's `docker.parameters` come last, as on
- * the command line of `docker run` that Mesos writes. Pure. See DESIGN.md.
+ * Translates a container spec into the body of Docker's /containers/create. `docker.parameters` are applied last, as on
+ * the `docker run` command line of Mesos. Pure. See DESIGN.md.
  */
 import { MesoError } from '../../base/error.js';
 import { type Rejection, reject } from '../../base/rejection.js';
@@ -16,41 +16,47 @@ import { findNetwork, isUserNetwork, sharesNetwork } from './network-mode.js';
 import { withParameters } from './parameters.js';
 import { portMembers } from './published-ports.js';
 
-/** On each container: whose it is, by the directory of that agent's records. */
+/** The container label that identifies the owning agent by its state directory. */
 export const AGENT_LABEL = 'mesoctl.agent';
 const TASK_LABEL = 'mesoctl.task';
 const NAME_PREFIX = 'mesos-';
-/** For the kernel, when the machine runs out of memory: the first to go. */
+/** The OOM score adjustment that makes the kernel kill a container first. */
 const EXPENDABLE = 1000;
 
-/** Output is kept here only until the agent has it in the sandbox. Engines have more drivers, but not all of them can be read. */
+/**
+ * Docker's log only buffers output until the agent copies it to the sandbox. The driver is fixed because some drivers
+ * cannot be read.
+ */
 const LOG_CONFIG = { Type: 'json-file', Config: { 'max-size': '64m', 'max-file': '2' } };
 
 export interface ContainerConfigOptions {
-  /** For `AGENT_LABEL`. */
+  /** The value of `AGENT_LABEL`. */
   readonly runtimeDir: string;
-  /** A request for cpus is a limit, too. */
+  /** Whether the CPU request is also a hard limit. */
   readonly enableCfs: boolean;
-  /** Processes and threads that it may have. */
+  /** Maximum number of processes and threads in the container. */
   readonly pidsLimit: number;
-  /** Of those of its volumes that are secrets the files, which have to be there until it has started. */
+  /** The file of each secret volume. The files must exist until the container has started. */
   readonly secretFiles?: ReadonlyMap<mesos.Volume, string> | undefined;
 }
 
-/** As in Mesos. */
+/** Returns the Docker name of a container, in the format that Mesos uses. */
 export function containerName(containerId: string): string {
   return `${NAME_PREFIX}${containerId}`;
 }
 
-/** undefined: no container of a task is called that. Engines tell names with a slash in front. */
+/**
+ * Extracts the container id from a Docker name, which may start with a slash. Returns undefined if the name is not that
+ * of a task.
+ */
 export function containerIdOf(name: string): string | undefined {
   const own = name.replace(/^\//, '');
   return own.startsWith(NAME_PREFIX) ? own.slice(NAME_PREFIX.length) : undefined;
 }
 
 /**
- * Of `spec`, `program` takes the place of the image's entry point, and `argv` has arguments alone: without both it is what the image runs by itself. Its
- * user is the image's, too. Throws MesoError LAUNCH_FAILED.
+ * Builds the create request. `spec.program` replaces the image's entrypoint and `spec.argv` holds only arguments;
+ * without either, the image's default command runs. The user comes from the image. Throws LAUNCH_FAILED.
  */
 export function containerConfig(spec: ContainerSpec, options: ContainerConfigOptions): EngineContainerConfig {
   const { containerInfo, program, streams } = spec;
@@ -69,9 +75,9 @@ export function containerConfig(spec: ContainerSpec, options: ContainerConfigOpt
       Hostname: hostnameOf(spec, network),
       Tty: streams?.terminal !== undefined,
       OpenStdin: streams !== undefined,
-      // Its input ends when that of who is attached does; on a terminal by a key.
+      // Stdin closes when the attached client closes its input. A terminal uses the EOF key instead.
       StdinOnce: streams !== undefined && streams.terminal === undefined,
-      // So that `docker ps` can tell what it is.
+      // Lets `docker ps` show the task id.
       Labels: taskId === undefined ? {} : { [TASK_LABEL]: taskId },
       ExposedPorts,
       HostConfig: {
@@ -86,7 +92,7 @@ export function containerConfig(spec: ContainerSpec, options: ContainerConfigOpt
         Ulimits: ulimitsOf(containerInfo.rlimit_info),
         LogConfig: parameters.some(isOfLogs) ? undefined : LOG_CONFIG,
       },
-      // Other networks have no names.
+      // Only user-defined networks support aliases.
       ...(isUserNetwork(network) ? { Endpoint: { Aliases: hostNames(spec.names ?? []) } } : {}),
     },
     parameters,
@@ -96,11 +102,11 @@ export function containerConfig(spec: ContainerSpec, options: ContainerConfigOpt
     Labels: { ...(Labels as Members), [AGENT_LABEL]: options.runtimeDir },
     NetworkingConfig: Endpoint === undefined ? undefined : { EndpointsConfig: { [network]: Endpoint } },
   };
-  // What parameters add is the engine's to judge.
+  // Docker validates the fields that parameters add.
   return whole as EngineContainerConfig;
 }
 
-/** What of such a request no engine is asked for. */
+/** Returns a rejection if `containerInfo` cannot be translated into a Docker request. */
 export function findConfigFault(containerInfo: mesos.ContainerInfo): Rejection | undefined {
   const size = { requests: { cpus: 0, memMb: 0, diskMb: 0 }, limits: {} };
   const spec = { containerId: '', argv: [], environment: {}, sandboxDir: '/', ...size, containerInfo };
@@ -114,7 +120,7 @@ export function findConfigFault(containerInfo: mesos.ContainerInfo): Rejection |
   }
 }
 
-/** Who names a driver or an option of it gets no option of ours. */
+/** Whether a parameter configures logging, which disables the default log configuration. */
 function isOfLogs({ key }: mesos.Parameter): boolean {
   return key === 'log-driver' || key === 'log-opt';
 }

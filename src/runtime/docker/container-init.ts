@@ -1,6 +1,6 @@
-/** A running container of the engine, for those who go around the engine to what is in it. */
+/** Identifies a running Docker container for code that accesses it without the Docker API. */
 export interface ContainerInit {
   readonly id: string;
-  /** Of its first process. */
+  /** Host pid of the container's init process. */
   readonly pid: number;
 }

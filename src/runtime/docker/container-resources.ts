@@ -1,35 +1,41 @@
-/** How much a container may use, in the members of an engine: the same sizes as those of other containers (cgroups/). Pure. */
+/** Translates requests and limits into Docker's resource fields, with the same values as in cgroups/. Pure. */
 import { memoryLowBytes, memoryMaxBytes } from '../cgroups/memory.js';
 import type { ContainerSpec } from '../containerizer.js';
 import type { EngineResources } from './engine/engine.js';
 
 const SHARES_PER_CPU = 1024;
-/** Of cores that others may need back. */
+/** CPU shares per revocable CPU. */
 const SHARES_PER_LENT_CPU = 10;
 const MIN_SHARES = 2;
 const MAX_SHARES = 262_144;
 const PERIOD_US = 100_000;
 const MIN_QUOTA_US = 1000;
-/** An engine knows no word for it in a change. No machine has as much. */
+/** Docker's update call cannot remove a memory limit, so this value exceeds the memory of any host. */
 const NO_MEMORY_LIMIT = 2 ** 60;
 const NO_CPU_LIMIT = -1;
 
 type Size = Pick<ContainerSpec, 'limits' | 'requests'>;
 
-/** For a new container. What is absent has no limit. */
+/** Returns the resources of a new container. Omitted fields are unlimited. */
 export function newResources(size: Size, enableCfs: boolean): EngineResources {
   const memory = memoryLimitOf(size);
   return { ...shareOf(size, enableCfs), ...(Number.isFinite(memory) ? memoryMembers(memory) : {}) };
 }
 
-/** For one that runs with a limit of `currentBytes` (0: none), which is only ever raised: it may have used all of it. */
+/**
+ * Returns the update for a running container whose memory limit is `currentBytes` (0 if unlimited). The limit is only
+ * raised, because all of it may be in use.
+ */
 export function changedResources(size: Size, enableCfs: boolean, currentBytes: number): EngineResources {
   const memory = Math.min(NO_MEMORY_LIMIT, memoryLimitOf(size));
   const isRaised = currentBytes !== 0 && memory > currentBytes;
   return { CpuQuota: NO_CPU_LIMIT, ...shareOf(size, enableCfs), ...(isRaised ? memoryMembers(memory) : {}) };
 }
 
-/** What takes memory from one that runs with a limit of `currentBytes` (0: none); undefined: it is not to have less. */
+/**
+ * Returns the update that lowers a memory limit of `currentBytes` (0 if unlimited), or undefined if `size` does not
+ * lower it.
+ */
 export function loweredMemory(size: Size, currentBytes: number): ReturnType<typeof memoryMembers> | undefined {
   const memory = memoryLimitOf(size);
   return memory < currentBytes ? memoryMembers(memory) : undefined;
@@ -51,7 +57,10 @@ function memoryLimitOf({ limits, requests }: Size): number {
   return memoryMaxBytes({ requestMb: requests.memMb, limitMb: limits.memMb });
 }
 
-/** With as much swap as an engine gives by itself: it refuses a limit above what it has noted for both. */
+/**
+ * Returns a memory limit with Docker's default amount of swap. Docker rejects a memory limit above the stored
+ * `MemorySwap`.
+ */
 function memoryMembers(bytes: number) {
   return { Memory: bytes, MemorySwap: 2 * bytes };
 }

@@ -1,4 +1,4 @@
-/** `ContainerInfo.rlimit_info` in the words of an engine. Pure. */
+/** Translates `ContainerInfo.rlimit_info` into Docker ulimits. Pure. */
 import { MesoError } from '../../base/error.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 

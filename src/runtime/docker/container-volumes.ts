@@ -1,6 +1,6 @@
 /**
- * What a container sees beside its image: its sandbox, persistent volumes in there, and what it asks for itself. Paths of the machine that are not there
- * are made by the engine, as `docker run --volume` has it and Mesos with it. Pure.
+ * The mounts of a Docker container: sandbox, persistent volumes and requested volumes. Docker creates missing host
+ * paths, as with `docker run --volume` and in Mesos. Pure.
  */
 import { posix } from 'node:path';
 import { MesoError } from '../../base/error.js';
@@ -14,7 +14,7 @@ interface VolumeMembers {
   readonly Mounts: readonly EngineMount[];
 }
 
-/** `secretFiles`: those of volumes that are secrets. Throws MesoError LAUNCH_FAILED. */
+/** Returns the container's binds and mounts. `secretFiles` maps secret volumes to their files. Throws LAUNCH_FAILED. */
 export function volumeMembers(
   spec: ContainerSpec,
   secretFiles: ReadonlyMap<mesos.Volume, string> = new Map(),
@@ -29,13 +29,16 @@ export function volumeMembers(
   };
 }
 
-/** Those of its volumes whose directories are the agent's to make, before the container is: an engine knows no owner for them. */
+/** Returns the volumes whose directories the agent must create first, because Docker would not set their owner. */
 export function directoriesToMake(spec: ContainerSpec): readonly ContainerVolume[] {
   const asked = (spec.containerInfo?.volumes ?? []).flatMap((volume) => findDirectory(spec, volume) ?? []);
   return [...(spec.volumes ?? []), ...asked];
 }
 
-/** A path of the machine or the name of a volume, which the engine makes if it is missing. */
+/**
+ * Returns the `Binds` entry for a host path or named volume, which Docker creates if missing. Undefined for other
+ * volumes.
+ */
 function bindOf(spec: ContainerSpec, volume: mesos.Volume): string | undefined {
   const { container_path, host_path, mode, source } = volume;
   const ofMachine = host_path?.startsWith('/') === true || isNamed(spec, volume) ? host_path : source?.host_path?.path;
@@ -76,18 +79,18 @@ function mountDirectory({ containerPath, inside = '', readOnly, source }: Contai
   return { Type: 'bind', Source: posix.join(source, inside), Target: targetOf(containerPath), ReadOnly: readOnly };
 }
 
-/** A `host_path` that is no path, but a name that the driver knows. */
+/** Whether `host_path` is a volume name for the volume driver instead of a path. */
 function isNamed({ containerInfo }: ContainerSpec, { host_path }: mesos.Volume): boolean {
   return containerInfo?.docker?.volume_driver !== undefined && host_path?.startsWith('/') === false;
 }
 
-/** Of a sandbox, or of a persistent volume in it; undefined: it is none. */
+/** Resolves a volume to a directory in a sandbox or in its persistent volume. Undefined for other volumes. */
 function findDirectory(spec: ContainerSpec, asked: mesos.Volume): ContainerVolume | undefined {
   if (isNamed(spec, asked)) return undefined;
   return findInSandbox(spec, { asked, containerPath: asked.container_path, readOnly: asked.mode === 'RO' });
 }
 
-/** What is relative lies in the sandbox. */
+/** Resolves a relative container path against the sandbox. */
 function targetOf(containerPath: string): string {
   return posix.resolve(SANDBOX_IN_ROOT, containerPath);
 }

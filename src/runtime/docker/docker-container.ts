@@ -1,8 +1,9 @@
 /**
- * One container of a Docker engine, from its creation until nothing is left of it.
+ * The lifecycle of one Docker container, from creation to removal.
  *
- * Invariants: it is never started twice; its end is known once, when all that it wrote is in its sandbox. While no engine answers it is taken to run, as
- * long as its first process is seen, and some time longer.
+ * Invariants: a container is never started twice, and its termination is reported once, after all its output is in the
+ * sandbox. While Docker is unavailable, it is considered running as long as its init process exists, plus a grace
+ * period.
  */
 import { rm, stat } from 'node:fs/promises';
 import { uptime } from 'node:os';
@@ -32,37 +33,39 @@ import { terminationOf } from './termination.js';
 export interface DockerContainerSurroundings {
   readonly engine: Engine;
   readonly absence: EngineAbsence;
-  /** Aborted when the agent ends; containers go on. */
+  /** Aborted when the agent shuts down. Containers keep running. */
   readonly closing: AbortSignal;
-  /** For what is written down of containers; survives agents and reboots. Exists. */
+  /** An existing directory for container state files. It survives agent restarts and reboots. */
   readonly recordDir: string;
   readonly bootId: string;
   readonly maxLogSizeBytes: number;
   readonly maxLogFiles: number;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Of the engine, which has them for each container: they were told. */
+  /** Docker warnings that were already logged. Docker repeats them for every container. */
   readonly warnings: Set<string>;
 }
 
-/** What is known of it without its engine. */
+/** The container fields that are known without querying Docker. */
 type Known = Pick<ContainerSpec, 'containerId' | 'containerInfo' | 'sandboxDir'>;
 
-/** An engine may restart while it starts a container. */
+/** Timeout for starting a container. It allows for a restart of Docker. */
 const START_PATIENCE_MS = 60_000;
-/** After the end of a container: an engine takes long to hand out what was written in a moment. */
+/** How long to wait for output after a container exits. Docker is slow to deliver a burst of logs. */
 const OUTPUT_PATIENCE_MS = 120_000;
-/** Of somebody who wants it gone. */
+/** How long to wait for output after a container was killed. */
 const KILLED_OUTPUT_PATIENCE_MS = 10_000;
-/** With a signal that can be given without the engine. */
+/** How long to wait for Docker before signalling the init process directly. */
 const SIGNAL_PATIENCE_MS = 10_000;
-/** After its first process is gone: an engine that comes back knows how it ended. */
+/** How long to wait for Docker to return and report the exit status after the init process is gone. */
 const END_PATIENCE_MS = 300_000;
-/** Between two questions that an engine refuses to answer, or a removal that it refuses. */
+/** Delay before retrying a query or removal that Docker rejected. */
 const REFUSAL_PAUSE_MS = 5_000;
 const MAX_REMOVALS = 10;
 const LOOK_INTERVAL_MS = 2_500;
-/** In a row: an engine needs a moment to tell. */
+/**
+ * Consecutive polls without the init process before Docker is considered hung. Docker needs a moment to report an exit.
+ */
 const MAX_UNSEEN = 2;
 const SIGTERM = 15;
 const SIGKILL = 9;
@@ -71,13 +74,13 @@ export class DockerContainer {
   readonly containerId: string;
   readonly containerInfo: ContainerSpec['containerInfo'];
   readonly sandboxDir: string;
-  /** As the engine knows it. */
+  /** The container's name in Docker. */
   readonly name: string;
   resources: Pick<ContainerSpec, 'requests' | 'limits'> | undefined;
-  /** As it was last seen. */
+  /** The last inspection result. */
   found: EngineContainer | undefined;
   readonly #surroundings: DockerContainerSurroundings;
-  /** Aborted: it is to be no more. */
+  /** Aborted when the container is killed. */
   readonly #killing = new AbortController();
   #output: ContainerOutput | undefined;
   #process: FirstProcess | undefined;
@@ -98,7 +101,7 @@ export class DockerContainer {
     this.#surroundings = surroundings;
   }
 
-  /** LAUNCH_FAILED: nobody wants it any more. */
+  /** Throws LAUNCH_FAILED if the container was destroyed during its launch. */
   throwIfKilled(): void {
     if (this.#killing.signal.aborted)
       throw new MesoError('LAUNCH_FAILED', 'the container was destroyed while it was being started');
@@ -117,7 +120,10 @@ export class DockerContainer {
     await this.#beginOutput(new ProgramConnection(socket, config.Tty === true));
   }
 
-  /** Where the answer to a start was lost, it is looked at: it may have run and ended already. */
+  /**
+   * Starts the container. If the response is lost, inspects it before retrying, because it may already have run and
+   * exited.
+   */
   async start(): Promise<EngineContainer> {
     const { absence, closing, engine } = this.#surroundings;
     const signal = AbortSignal.any([this.#killing.signal, closing, patienceOf(START_PATIENCE_MS)]);
@@ -135,8 +141,9 @@ export class DockerContainer {
   }
 
   /**
-   * After a restart of the agent. Returns how it ended if there is no more to come of it: it never began, or nobody knows; undefined: it runs, or its
-   * end is to be told. `patience`: how long to wait for the engine; where it does not come, the container is taken to run.
+   * Recovers the container after an agent restart. Returns a termination if it never started or its outcome is unknown,
+   * and undefined if it runs or its exit will be reported later. If Docker does not respond before `patience` aborts,
+   * the container is assumed to run.
    */
   async recover(patience: AbortSignal): Promise<ContainerTermination | undefined> {
     const { absence, bootId, clock, logger } = this.#surroundings;
@@ -154,12 +161,15 @@ export class DockerContainer {
     if (termination.startedAtMs === undefined) return termination;
     const wasBooted = this.#process !== undefined && this.#process.bootId !== bootId;
     if (!wasBooted || (termination.finishedAtMs ?? 0) < nowMs - 1000 * uptime()) return undefined;
-    // The engine found it dead after the boot, and does not know of what. It still has what was written.
+    // Docker found the container dead after a reboot and does not know why. Its log is still available.
     await this.#beginOutput();
     return { containerId };
   }
 
-  /** Settles when it has ended and all that it wrote is in its sandbox, or takes too long to get there. Rejects when the agent ends. */
+  /**
+   * Resolves when the container has exited and its output has been copied to the sandbox or timed out. Rejects on agent
+   * shutdown.
+   */
   async end(): Promise<ContainerTermination> {
     const { clock, closing } = this.#surroundings;
     this.#isLaunching = false;
@@ -174,7 +184,7 @@ export class DockerContainer {
       : { containerId: this.containerId, cause: 'the Docker engine does not answer', failureCause: 'docker-engine' };
   }
 
-  /** What an image calls its stop signal stands for SIGTERM. */
+  /** Signals the container. SIGTERM is replaced with the image's stop signal. */
   async signal(signalNumber: number): Promise<void> {
     const stopSignal = signalNumber === SIGTERM ? this.found?.Config.StopSignal : undefined;
     await this.#send(stopSignal || signalNumber);
@@ -185,7 +195,7 @@ export class DockerContainer {
     await this.#send(SIGKILL);
   }
 
-  /** Nothing is left of it, once all that it wrote is in its sandbox and the engine answers. */
+  /** Removes the container and its state files, once its output is copied and Docker is available. */
   async remove(): Promise<void> {
     // After a failed launch, an attach connection stays open until the container is removed.
     await (this.#isLaunching ? this.#output?.close() : this.#output?.finished);
@@ -193,12 +203,12 @@ export class DockerContainer {
     await Promise.all([this.#recordPath, this.#processPath].map((path) => rm(path, { force: true })));
   }
 
-  /** The container goes on. */
+  /** Stops copying output. The container keeps running. */
   async close(): Promise<void> {
     await this.#output?.close();
   }
 
-  /** For the engine: somebody may have given it another name. */
+  /** Identifies the container in API calls. The id is preferred, because a container can be renamed. */
   get #reference(): string {
     return this.found?.Id ?? this.name;
   }
@@ -211,7 +221,7 @@ export class DockerContainer {
     return `${this.#recordPath}.process`;
   }
 
-  /** An engine gives signals to the first process. While it is away, that is done here. */
+  /** Signals the init process through Docker, or directly if Docker is unavailable. */
   async #send(signal: number | string): Promise<void> {
     const { bootId, engine } = this.#surroundings;
     const first = this.#process;
@@ -237,7 +247,7 @@ export class DockerContainer {
     if (isComplete === false && !closing.aborted) await flagIncompleteOutput(this.sandboxDir);
   }
 
-  /** Throws ENGINE_AWAY where the engine is another than the one that has it: what that made goes on. */
+  /** Inspects the container. Throws ENGINE_AWAY if it still runs but belongs to a different Docker daemon. */
   async #find(signal?: AbortSignal): Promise<EngineContainer | undefined> {
     const { bootId, engine } = this.#surroundings;
     const found = await engine.findContainer(this.#reference, signal);
@@ -277,12 +287,12 @@ export class DockerContainer {
     });
   }
 
-  /** False: its engine did not come back to tell how it ended. */
+  /** Waits for the container to exit. Returns false if Docker never came back to report the exit status. */
   async #awaitEnd(): Promise<boolean> {
     const { closing, logger } = this.#surroundings;
     for (;;) {
       try {
-        // An engine that was away when the agent started has yet to show it.
+        // The container has not been inspected yet if Docker was unavailable when the agent started.
         if (this.found === undefined) await this.#look();
         do await this.#ask((engine) => this.#waitForEnd(engine));
         while (await this.#look());
@@ -299,7 +309,7 @@ export class DockerContainer {
     }
   }
 
-  /** An engine that is there and says nothing is as good as away once the process is gone. */
+  /** Waits for Docker to report the exit. If the process is gone and Docker stays silent, throws ENGINE_AWAY. */
   async #waitForEnd(engine: Engine): Promise<void> {
     const silence = new AbortController();
     let unseen = 0;
@@ -320,11 +330,11 @@ export class DockerContainer {
     }
   }
 
-  /** Returns whether it runs. */
+  /** Refreshes the container's state and returns whether it is running. */
   async #look(): Promise<boolean> {
     this.found = await this.#ask(() => this.#find());
     if (this.found?.State.Running !== true) return false;
-    // Another one if somebody has started it again.
+    // The init process changes if the container was restarted externally.
     await this.#noteProcess(this.found);
     return true;
   }
@@ -348,7 +358,7 @@ export class DockerContainer {
   }
 }
 
-/** One that an engine does not give up now is left to the next agent. */
+/** Removes a container, with retries. If Docker keeps refusing, the container is left for the next agent start. */
 export async function removeContainer(
   name: string,
   { absence, closing, engine, logger }: Pick<DockerContainerSurroundings, 'absence' | 'closing' | 'engine' | 'logger'>,

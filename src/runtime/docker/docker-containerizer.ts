@@ -1,7 +1,8 @@
 /**
- * Containers of a Docker engine. The engine makes and keeps them; the agent writes each down before it is started, and tells its end. See DESIGN.md.
+ * The Docker containerizer. Docker runs the containers; the agent checkpoints each before starting it and reports its
+ * termination. See DESIGN.md.
  *
- * Invariant: the engine forgets a container only after its end is durable here.
+ * Invariant: a container is removed from Docker only after its termination is persisted.
  */
 import { setMaxListeners } from 'node:events';
 import { readdir, rm } from 'node:fs/promises';
@@ -46,25 +47,30 @@ import { isAtPidsLimit, memoryInUseOf, statisticsOf } from './statistics.js';
 
 export interface DockerContainerizerOptions
   extends Omit<DockerContainerSurroundings, 'absence' | 'closing' | 'warnings'> {
-  /** Names this agent on its containers; the same after a restart, and that of no other. */
+  /** Identifies this agent in container labels. It is unique and stable across restarts. */
   readonly agentDir: string;
   readonly enableCfs: boolean;
   readonly pidsLimit: number;
   readonly events: ContainerizerEvents;
 }
 
-/** An agent that starts does not wait longer; what becomes of its containers is told later. */
+/** How long recovery waits for Docker. After that, container states are reported asynchronously. */
 const RECOVERY_PATIENCE_MS = 3_000;
-/** Who asks for figures asks for those of all containers, and of other containerizers. */
+/**
+ * Timeout for statistics. It is short because callers collect them for all containers of all containerizers at once.
+ */
 const USAGE_PATIENCE_MS = 3_000;
-/** Of what an agent found to have ended: it may die as well before it has written down what it made of that. */
+/**
+ * Delay before removing a container that recovery found terminated, in case the agent crashes before it checkpoints
+ * that.
+ */
 const KEPT_MS = 10_000;
 const SIGKILL = 9;
 
 export class DockerContainerizer implements OtherContainerizer {
   readonly #options: DockerContainerizerOptions;
   readonly #surroundings: DockerContainerSurroundings;
-  /** From the decision to make one until its end was told. */
+  /** Containers by id, from launch until their termination is reported. */
   readonly #containers = new Map<string, DockerContainer>();
   readonly #closing = new AbortController();
   readonly #machine = { cpus: cpus().length, memBytes: totalmem() };
@@ -73,7 +79,7 @@ export class DockerContainerizer implements OtherContainerizer {
 
   constructor(options: DockerContainerizerOptions) {
     this.#options = options;
-    // As many as there are containers.
+    // Every container listens on this signal.
     setMaxListeners(0, this.#closing.signal);
     this.#surroundings = {
       ...options,
@@ -106,7 +112,7 @@ export class DockerContainerizer implements OtherContainerizer {
     const container = new DockerContainer(spec, spec, this.#surroundings);
     this.#containers.set(containerId, container);
     try {
-      // Once it runs it has its own hold on them.
+      // A running container keeps the secret files alive through its mounts.
       await this.#start(spec, container, starting).finally(() => this.#secrets.remove(containerId));
       this.#follow(container);
       return processOf(container);
@@ -140,7 +146,7 @@ export class DockerContainerizer implements OtherContainerizer {
     else await this.#containers.get(containerId)?.kill();
   }
 
-  /** Who works for a container outside of it is not the engine's matter. */
+  /** Does nothing: Docker does not limit helper processes outside the container. */
   confine(): Promise<undefined> {
     return Promise.resolve(undefined);
   }
@@ -165,7 +171,7 @@ export class DockerContainerizer implements OtherContainerizer {
     const { engine } = this.#options;
     const lowered = loweredMemory(size, found.HostConfig.Memory);
     if (lowered !== undefined) {
-      // The engine would do it all the same, and the kernel end the container.
+      // Docker would accept a limit below the current usage, and the kernel would kill the container.
       const usedBytes = memoryInUseOf(await engine.stats(found.Id));
       if (usedBytes > lowered.Memory) throw memoryRefusal(usedBytes, lowered.Memory);
       if (!isTrial) await engine.update(found.Id, lowered);
@@ -187,7 +193,7 @@ export class DockerContainerizer implements OtherContainerizer {
     return new Duplex().destroy(new MesoError('NOT_FOUND', `the container ${containerId} does not run`));
   }
 
-  /** While the engine is away, what it may use. */
+  /** Returns resource statistics, or only the limits while Docker is unavailable. */
   async usage(containerId: string): Promise<mesos.ResourceStatistics | undefined> {
     const container = this.#containers.get(containerId);
     if (container?.found === undefined) return undefined;
@@ -224,7 +230,7 @@ export class DockerContainerizer implements OtherContainerizer {
     await Promise.all([this.#access.close(), ...Array.from(this.#containers.values(), (one) => one.close())]);
   }
 
-  /** As it was last seen; undefined: there is none, or nobody has seen it yet. */
+  /** Returns the last inspection result, or undefined if the container is unknown or not yet inspected. */
   #find(containerId: string): EngineContainer | undefined {
     return this.#containers.get(containerId)?.found;
   }
@@ -249,7 +255,7 @@ export class DockerContainerizer implements OtherContainerizer {
     container.throwIfKilled();
   }
 
-  /** A limit is more than a request: where nothing holds the task to it, the task must not run. */
+  /** Fails the launch if Docker cannot enforce an explicit CPU or memory limit. */
   async #requireLimits({ limits: { cpus, memMb } }: ContainerSpec): Promise<void> {
     if (!Number.isFinite(cpus) && !Number.isFinite(memMb)) return;
     const { CpuCfsQuota, MemoryLimit } = await this.#options.engine.info();
@@ -271,7 +277,7 @@ export class DockerContainerizer implements OtherContainerizer {
       this.#follow(container);
       return { containerId, state: 'running', process: processOf(container) };
     }
-    // What is left when this agent ends is known to the next one, or an orphan.
+    // If the agent stops first, its next start recovers the container or removes it as an orphan.
     const isOver = delay(KEPT_MS, undefined, { signal: this.#closing.signal, ref: false });
     isOver.then(
       () => this.#forget(container),
@@ -280,7 +286,7 @@ export class DockerContainerizer implements OtherContainerizer {
     return { containerId, state: 'ended', termination };
   }
 
-  /** To its end, which is told. */
+  /** Waits for the container to exit, reports the termination and removes the container. */
   #follow(container: DockerContainer): void {
     const { events, logger } = this.#options;
     const told = container.end().then((termination) => events.onTerminated(termination));
@@ -310,7 +316,7 @@ export class DockerContainerizer implements OtherContainerizer {
     return new Map(seen);
   }
 
-  /** What is written down of containers that went while no agent looked. */
+  /** Deletes the state files of containers that disappeared while the agent was down. */
   async #removeRecords(): Promise<void> {
     const { recordDir } = this.#options;
     const idOf = (file: string) => file.replace(/\..*/, '');
@@ -320,14 +326,14 @@ export class DockerContainerizer implements OtherContainerizer {
     await Promise.all(left.map((file) => rm(join(recordDir, file), { force: true })));
   }
 
-  /** Containers that no checkpoint knows. */
+  /** Removes this agent's containers that are not in its checkpoint. */
   async #removeOrphans(): Promise<void> {
     const { agentDir, engine, logger } = this.#options;
     const { absence, closing } = this.#surroundings;
     try {
       const own = await absence.untilAnswered(() => engine.listContainers(`${AGENT_LABEL}=${agentDir}`), closing);
       const isKnown = (name: string) => this.#containers.has(containerIdOf(name) ?? '');
-      // One to which others have links has their names for it, too.
+      // A linked container also has its link aliases as names.
       const orphans = own.flatMap(({ Id, Names }) => (Names.some(isKnown) ? [] : [Id]));
       await Promise.all(orphans.map((id) => removeContainer(id, this.#surroundings)));
     } catch (error) {
@@ -343,7 +349,7 @@ function processOf(container: DockerContainer): ContainerProcess {
     pid: found?.State.Pid ?? 0,
     checkpoint: engineCheckpoint(container),
     networks: found && networkInfosOf(found, containerInfo),
-    // As `docker inspect` writes it.
+    // This is the format of `docker inspect`.
     description: found && Buffer.from(JSON.stringify([found])),
   };
 }

@@ -1,4 +1,4 @@
-/** An engine that does not answer may be restarting: what has to be done is asked for again until it does. Says once when it is away, and when it is back. */
+/** Retries requests while Docker is unavailable, for example during a restart. Logs each outage and recovery once. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { MesoError } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
@@ -15,7 +15,10 @@ export class EngineAbsence {
     this.#logger = logger;
   }
 
-  /** As `ask` does, but ENGINE_AWAY is thrown only once `signal` is aborted, or `isOver` says that there is nothing left to wait for. */
+  /**
+   * Calls `ask` with exponential backoff. ENGINE_AWAY is rethrown only when `signal` is aborted or `isOver` returns
+   * true.
+   */
   async untilAnswered<T>(
     ask: () => Promise<T>,
     signal: AbortSignal,
@@ -44,7 +47,7 @@ export class EngineAbsence {
   }
 }
 
-/** For an engine that is there and says nothing: who waits gets ENGINE_AWAY after so long. */
+/** Returns a signal that aborts with ENGINE_AWAY after `ms`, to limit the wait for a hung Docker daemon. */
 export function patienceOf(ms: number): AbortSignal {
   const patience = new AbortController();
   const reason = `the Docker engine says nothing for ${formatSpan(ms)}`;

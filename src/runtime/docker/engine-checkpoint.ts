@@ -1,4 +1,4 @@
-/** What the agent writes down of a container that an engine has: no supervisor is there to be found again. Pure. */
+/** The checkpoint of a Docker container. It has no supervisor, so those fields are empty. Pure. */
 import type { ContainerCheckpoint } from '../containerizer.js';
 
 export function engineCheckpoint({

@@ -1,4 +1,4 @@
-/** Whether a Docker engine answers, and what it cannot do on this machine: what an agent says at its start, and the doctor. */
+/** Checks that Docker responds and which limits it cannot enforce. Used at agent startup and by `mesoctl doctor`. */
 import { messageOf } from '../../base/error.js';
 import type { Engine } from './engine/engine.js';
 
@@ -8,10 +8,10 @@ export interface EngineFinding {
   readonly remedy?: string | undefined;
 }
 
-/** Of all that engines warn of, only this lets a task have more than it asked for. */
+/** Matches the Docker warnings which mean that a task could exceed its resources. */
 const NO_LIMIT = /\bNo (memory limit|cpu shares|cpu cfs quota|pids limit) support\b/i;
 
-/** Never throws. */
+/** Checks Docker's availability and cgroup support. Never throws. */
 export async function lookAtEngine(engine: Pick<Engine, 'info' | 'version'>): Promise<EngineFinding> {
   try {
     const [{ Version }, { CgroupVersion, Warnings }] = await Promise.all([engine.version(), engine.info()]);

@@ -1,4 +1,4 @@
-/** Images of a Docker engine: it has them from registries itself, and keeps them. What it is to say there it is told with each pull. */
+/** Pulls images through the Docker daemon, which stores them. Registry credentials are passed with each pull. */
 import { MesoError } from '../../base/error.js';
 import { parseImageReference } from '../provision/reference.js';
 import { type CredentialSources, configsOf, queryCredentialHelper } from '../provision/registry/credential-helper.js';
@@ -13,7 +13,7 @@ import { adviseOn } from '../provision/registry/refusal.js';
 import type { Engine, EngineCredentials, EnginePull } from './engine/engine.js';
 
 export interface EngineImageWish extends Pick<EnginePull, 'image' | 'onProgress'> {
-  /** Also if it is there: the registry may have a newer one of that name. */
+  /** Whether to pull even if the image is present, because the tag may have moved. */
   readonly isForced: boolean;
   readonly credentialSources: CredentialSources;
 }
@@ -21,7 +21,7 @@ export interface EngineImageWish extends Pick<EnginePull, 'image' | 'onProgress'
 const HUB = 'docker.io';
 const REFUSED = /\b(access denied|unauthorized|authentication required|no basic auth credentials)\b/;
 
-/** Settles when the engine has it. Throws what the engine says, or IMAGE_FAILED with what to do about it. */
+/** Ensures that Docker has the image. Throws Docker's error, or IMAGE_FAILED with advice on credentials. */
 export async function provideEngineImage(
   engine: Pick<Engine, 'findImage' | 'pull'>,
   { credentialSources, image, isForced, onProgress }: EngineImageWish,
@@ -42,7 +42,7 @@ export async function provideEngineImage(
   }
 }
 
-/** undefined: there is nothing to say, and the registry may want nothing. */
+/** Converts credentials to Docker's format. Returns undefined if they are unusable, so that the pull is anonymous. */
 function credentialsOf(found: Credentials, registry: string): EngineCredentials | undefined {
   if (!isUsable(found)) return undefined;
   const { basic = ':', identityToken, registryToken } = found;

@@ -1,6 +1,6 @@
 /**
- * The first process of a container, as the machine shows it: all that there is to see of one whose engine is away. Written down, as the next agent may
- * find no engine either.
+ * Tracks a container's init process on the host, the only sign of life while Docker is unavailable. It is persisted
+ * because Docker may also be down when the agent restarts.
  */
 import { readFile, writeFile } from 'node:fs/promises';
 import { findProcess, isSameProcess } from '../process-tree.js';
@@ -12,7 +12,7 @@ export interface FirstProcess {
   readonly bootId: string;
 }
 
-/** undefined: it has ended, or the engine counts processes of another place. */
+/** Returns the init process, or undefined if it has exited or Docker uses another pid namespace. */
 export async function findFirstProcess(
   { Id, State: { Pid: pid } }: EngineContainer,
   bootId: string,
@@ -22,7 +22,7 @@ export async function findFirstProcess(
   return stat && { pid, startTicks: stat.startTicks, bootId };
 }
 
-/** Where that fails, less is known of it should both agent and engine go away. */
+/** Persists the init process. Errors are ignored: the record only matters if both the agent and Docker go down. */
 export async function keepFirstProcess(path: string, process: FirstProcess): Promise<void> {
   await writeFile(path, JSON.stringify(process), { mode: 0o600 }).catch(() => undefined);
 }

@@ -1,11 +1,11 @@
-/** What a flag of Docker changes in a JSON object of its engine: tables of them are written with `one`, `list` and `map`. Pure. */
+/** Maps Docker CLI flags to fields of API objects. Flag tables are built with `one`, `list` and `map`. Pure. */
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 
 export type Members = Readonly<Record<string, unknown>>;
 export type Reader<T> = (text: string) => T | Rejection;
 
 export interface Flag {
-  /** Names of members, from the outside in. */
+  /** Path of the field, outermost key first. */
   readonly path: readonly string[];
   readonly read: Reader<unknown>;
   readonly join: (was: unknown, value: unknown) => unknown;
@@ -15,22 +15,22 @@ export type Flags = Readonly<Record<string, Flag>>;
 
 const asItIs: Reader<string> = (text) => text;
 
-/** Of several the last one counts. `path` has dots between the members. */
+/** Defines a flag whose last value wins. `path` is dot-separated. */
 export function one(path: string, read: Reader<unknown> = asItIs): Flag {
   return { path: path.split('.'), read, join: (_was, value) => value };
 }
 
-/** Each adds an element. */
+/** Defines a repeatable flag that appends to an array. */
 export function list(path: string, read: Reader<unknown> = asItIs): Flag {
   return { path: path.split('.'), read, join: (was, value) => [...((was as unknown[] | undefined) ?? []), value] };
 }
 
-/** Each adds members. */
+/** Defines a repeatable flag that adds keys to an object. */
 export function map(path: string, read: Reader<object> = readPair): Flag {
   return { path: path.split('.'), read, join: (was, value) => ({ ...(was as object), ...(value as object) }) };
 }
 
-/** NAME=VALUE; without a value it is empty. */
+/** Parses NAME=VALUE. A missing value becomes the empty string. */
 export function readPair(text: string): Members | Rejection {
   const [, name = '', value = ''] = /^([^=]*)=?(.*)$/s.exec(text) ?? [];
   return name === '' ? reject('invalid', `"${text}" is not NAME=VALUE`) : { [name]: value };
@@ -50,7 +50,9 @@ function changeAt(
   return { ...members, [name]: inner.length === 0 ? change(was) : changeAt((was ?? {}) as Members, inner, change) };
 }
 
-/** A value that has flags of its own in it, as in `type=tmpfs,target=/run,readonly`. Those with a comma in them are in quotes. */
+/**
+ * Parses comma-separated options such as `type=tmpfs,target=/run,readonly`. An option that contains a comma is quoted.
+ */
 export function readFields(text: string, flags: Flags, start: Members = {}): Members | Rejection {
   let members: Members | Rejection = start;
   for (const [, quoted, plain = ''] of text.matchAll(/(?:^|,)(?:"((?:[^"]|"")*)"|([^,"]*))(?=,|$)/g)) {

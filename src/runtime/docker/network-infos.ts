@@ -1,10 +1,10 @@
-/** Where a container can be reached, in the words of Mesos. Pure. */
+/** Converts Docker's network settings to Mesos `NetworkInfo`. Pure. */
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { EngineContainer } from './engine/engine.js';
 import { sharesNetwork } from './network-mode.js';
 import { publishedMappings } from './published-ports.js';
 
-/** undefined: it has the network of the machine, or of another container. */
+/** Returns the container's networks, or undefined if it shares the network of the host or another container. */
 export function networkInfosOf(
   { HostConfig: { NetworkMode }, NetworkSettings }: EngineContainer,
   asked: mesos.ContainerInfo | undefined,

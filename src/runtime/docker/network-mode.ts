@@ -1,14 +1,14 @@
-/** In which network of the engine a container is. Pure. */
+/** Determines the Docker network mode of a container. Pure. */
 import { MesoError } from '../../base/error.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { namedNetworks } from '../../wire/named-networks.js';
 
-/** Both are flags of `docker run`. */
+/** The `docker run` flags that select a network. */
 const NETWORK_PARAMETERS: ReadonlySet<string> = new Set(['net', 'network']);
-/** Those that an engine has without anybody making them. */
+/** Docker's predefined networks. */
 const BUILT_IN: ReadonlySet<string> = new Set(['host', 'none', 'bridge', 'default']);
 
-/** As the engine calls it. Throws MesoError LAUNCH_FAILED. */
+/** Returns Docker's `NetworkMode` for a container. Throws LAUNCH_FAILED. */
 export function findNetwork(container: mesos.ContainerInfo): string {
   const { network = 'HOST', parameters = [] } = container.docker ?? {};
   const [given, second] = parameters.filter(({ key }) => NETWORK_PARAMETERS.has(key));
@@ -28,12 +28,12 @@ export function usesNetworkInfos({ docker }: mesos.ContainerInfo): boolean {
   return docker?.network === 'USER' || docker?.parameters?.some(({ key }) => NETWORK_PARAMETERS.has(key)) === true;
 }
 
-/** It is the machine's or that of another container, with the host name there. */
+/** Whether the mode shares the network and host name of the host or another container. */
 export function sharesNetwork(network: string): boolean {
   return network === 'host' || network.startsWith('container:');
 }
 
-/** Somebody has made it: containers in there find each other by name. */
+/** Whether the network is user-defined, so that its containers resolve each other by name. */
 export function isUserNetwork(network: string): boolean {
   return !BUILT_IN.has(network) && !sharesNetwork(network);
 }

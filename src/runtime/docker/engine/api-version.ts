@@ -1,9 +1,9 @@
-/** Which version of the Engine API to speak. An engine goes on speaking older ones as they were, so its answers mean what was read. Pure. */
+/** Negotiates the Docker Engine API version. Newer daemons keep the semantics of older versions. Pure. */
 import { MesoError } from '../../../base/error.js';
 
-/** Docker 20.10: cgroup v2, and one reading of /stats. */
+/** The oldest supported version (Docker 20.10), needed for cgroup v2 and one-shot /stats. */
 const OLDEST = '1.41';
-/** The last whose changes were read. */
+/** The newest version whose changelog was reviewed. */
 const NEWEST = '1.55';
 
 export interface SpokenVersions {
@@ -11,7 +11,7 @@ export interface SpokenVersions {
   readonly MinAPIVersion?: string | undefined;
 }
 
-/** The newest that both know. Throws ENGINE_REFUSED where there is none. */
+/** Returns the newest version that both sides support. Throws ENGINE_REFUSED if there is none. */
 export function chooseApiVersion({ ApiVersion: newest, MinAPIVersion: oldest = OLDEST }: SpokenVersions): string {
   if (isBefore(newest, OLDEST))
     throw new MesoError(

@@ -1,4 +1,4 @@
-/** One question to a Docker engine over a connection of its own: HTTP, until the engine makes the connection the stream of a container. */
+/** One HTTP request to Docker on a dedicated connection, which may be upgraded to a container stream. */
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
@@ -14,28 +14,31 @@ export interface Question {
   readonly query?: Readonly<Record<string, string>> | undefined;
   readonly body?: object | undefined;
   readonly headers?: OutgoingHttpHeaders | undefined;
-  /** Cuts the connection whenever it is aborted; who waits gets its reason. */
+  /** Closes the connection when aborted. Pending calls reject with the abort reason. */
   readonly signal?: AbortSignal | undefined;
 }
 
 export class Conversation {
   readonly #socket: Socket;
   readonly #place: Place;
-  /** Why we cut the connection: what is read from it says only that it was cut. */
+  /** Why this side closed the connection. The resulting read error does not say. */
   #ownReason: unknown;
   #response: IncomingMessage | undefined;
 
   private constructor(place: Place, signal: AbortSignal | undefined) {
     this.#place = place;
     this.#socket = dialPlace(place);
-    // Whoever reads hears of it.
+    // Errors reach the caller through the request or response.
     this.#socket.on('error', () => undefined);
     const abort = () => this.#cut(signal?.reason);
     signal?.addEventListener('abort', abort, { once: true });
     this.#socket.once('close', () => signal?.removeEventListener('abort', abort));
   }
 
-  /** Settles with the head of the answer. `silenceMs`: how long the engine may say nothing, then and later. */
+  /**
+   * Sends the request and resolves when the response headers arrive. `silenceMs` is the idle timeout for headers and
+   * body.
+   */
   static async begin(place: Place, question: Question, silenceMs: number): Promise<Conversation> {
     question.signal?.throwIfAborted();
     const conversation = new Conversation(place, question.signal);
@@ -52,12 +55,12 @@ export class Conversation {
     return this.#response?.statusCode ?? 0;
   }
 
-  /** From now on the engine speaks when there is something to tell. */
+  /** Disables the idle timeout, for long-lived streams. */
   allowSilence(): void {
     this.#socket.setTimeout(0);
   }
 
-  /** Ends the connection when the reader stops. */
+  /** Streams the response body, and closes the connection when the reader stops. */
   async *read(): AsyncGenerator<Buffer> {
     try {
       for await (const chunk of this.#response as AsyncIterable<Buffer>) yield chunk;
@@ -80,7 +83,7 @@ export class Conversation {
     return Buffer.concat(chunks).toString();
   }
 
-  /** The connection itself, which is the caller's now. Only after an answer with status 101. */
+  /** Transfers the socket to the caller. Valid only after status 101. */
   takeOver(): Duplex {
     this.allowSilence();
     return this.#socket;

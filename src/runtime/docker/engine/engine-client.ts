@@ -1,4 +1,7 @@
-/** An engine that is reached by HTTP. Each call has a connection of its own, as many of them last as long as a container. */
+/**
+ * The HTTP client for the Docker Engine API. Each call has its own connection, because many last as long as a
+ * container.
+ */
 import type { Duplex } from 'node:stream';
 import { MesoError } from '../../../base/error.js';
 import type { Place } from '../../../net/place.js';
@@ -21,11 +24,11 @@ import { readFramedLog, readTerminalLog } from './log-entries.js';
 import { secondsOf } from './log-time.js';
 import { PullProgress } from './pull-progress.js';
 
-/** How long an engine may say nothing. */
+/** Idle timeouts of Docker requests. */
 export interface EnginePatience {
-  /** After an ordinary question; one that is busy takes long to start or to remove a container. */
+  /** Timeout of an ordinary request. A busy daemon is slow to start or remove a container. */
   readonly answerMs: number;
-  /** While it pulls: it tells of each step, and tries a registry several times. */
+  /** Timeout between progress messages of a pull. Docker retries a registry several times. */
   readonly pullMs: number;
 }
 
@@ -39,14 +42,14 @@ const [SWITCHING, UNCHANGED, NOT_FOUND, CONFLICT] = [101, 304, 404, 409];
 
 interface Answer {
   readonly status: number;
-  /** undefined: there is none, as with all that is no success. */
+  /** The parsed body. Undefined if it is empty or the status is not a success. */
   readonly body: unknown;
 }
 
 export class EngineClient implements Engine {
   readonly #place: Place;
   readonly #patience: EnginePatience;
-  /** Settled before the first question, and again when another engine has come. */
+  /** Negotiated before the first request, and again if the daemon is replaced. */
   #apiVersion: Promise<string> | undefined;
 
   constructor(place: Place, patience: EnginePatience = PATIENCE) {
@@ -123,7 +126,7 @@ export class EngineClient implements Engine {
   async remove(container: string): Promise<void> {
     const query = { force: 'true', v: 'true' };
     const { status } = await this.#ask({ method: 'DELETE', path: pathOf(container), query }, NOT_FOUND, CONFLICT);
-    // Somebody removes it already.
+    // A removal is already in progress.
     if (status === CONFLICT) await this.#waitUntil(container, 'removed');
   }
 
@@ -196,7 +199,7 @@ export class EngineClient implements Engine {
     throw new MesoError('PROTOCOL', 'the Docker engine does not give the streams of a container');
   }
 
-  /** `expected`: answers beside success that are no error. */
+  /** Sends a request and parses the response. `expected` lists non-success statuses that are not errors. */
   async #ask(question: Question, ...expected: readonly number[]): Promise<Answer> {
     const conversation = await this.#begin(question, this.#patience.answerMs, ...expected);
     const { status } = conversation;
@@ -212,7 +215,7 @@ export class EngineClient implements Engine {
     const { status } = conversation;
     if (status === SWITCHING || (status >= 200 && status < 300) || expected.includes(status)) return conversation;
     const words = wordsOf(await conversation.readWhole(MAX_ANSWER_BYTES));
-    // Nothing was done.
+    // Docker rejects a version before it acts, so a retry is safe.
     if (WRONG_VERSION.test(words) && (await this.#hasOtherVersion(version)))
       return this.#begin(question, silenceMs, ...expected);
     throw new MesoError('ENGINE_REFUSED', `${SAID}${words}`, { details: { status } });
@@ -235,7 +238,7 @@ export class EngineClient implements Engine {
   }
 }
 
-/** What an engine says of a registry may not. */
+/** Adds the image name to a pull error that lacks it. */
 function namingImage(error: unknown, image: string): unknown {
   const isSaid = error instanceof MesoError && error.code === 'ENGINE_REFUSED' && !error.message.includes(image);
   if (!isSaid) return error;
@@ -243,7 +246,7 @@ function namingImage(error: unknown, image: string): unknown {
   return new MesoError(error.code, message, { cause: error, details: error.details });
 }
 
-/** `answer`, unless whoever waits for it gives up: others may wait for it, too. */
+/** Waits for a shared promise until `signal` aborts, without affecting other waiters. */
 async function untilAborted<T>(answer: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   if (signal === undefined) return answer;
   const answered = new AbortController();
@@ -263,12 +266,12 @@ function sizeOf(rows: number, columns: number): { readonly h: string; readonly w
   return { h: String(rows), w: String(columns) };
 }
 
-/** Without one an engine pulls all that there are. */
+/** Adds `:latest` if there is no tag or digest. Docker would otherwise pull all tags. */
 function withTag(image: string): string {
   return /[:@][^/]*$/.test(image) ? image : `${image}:latest`;
 }
 
-/** The engine wants the padding. */
+/** Encodes the X-Registry-Auth header as base64url with padding, which Docker requires. */
 function encodeCredentials({ identityToken, registryToken, server, ...pair }: EngineCredentials): string {
   const said = { ...pair, serveraddress: server, identitytoken: identityToken, registrytoken: registryToken };
   const text = Buffer.from(JSON.stringify(said)).toString('base64');

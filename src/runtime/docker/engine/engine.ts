@@ -1,7 +1,7 @@
 /**
- * What the agent asks of a Docker engine, in the engine's own words (Docker Engine API, v1.41 and later; what is named here is there since 1.24 or
- * is left out where it is not). Members that nobody here reads are not named. Every call has a deadline, and throws a MesoError: ENGINE_AWAY where no
- * engine answers, else ENGINE_REFUSED with what it said; `find...` returns undefined for what it does not know.
+ * The subset of the Docker Engine API (v1.41 and later) that the agent uses. Fields either exist since 1.24 or are
+ * optional. Every call has a deadline, and throws ENGINE_AWAY if Docker does not respond or ENGINE_REFUSED with
+ * Docker's message. The `find...` methods return undefined for unknown objects.
  */
 import type { Duplex } from 'node:stream';
 
@@ -14,10 +14,10 @@ export interface EngineVersion {
 export interface EngineInfo {
   /** "1" or "2". */
   readonly CgroupVersion?: string | undefined;
-  /** Whether it can hold containers to one on this machine. */
+  /** Whether Docker can enforce memory limits on this host. */
   readonly MemoryLimit?: boolean | undefined;
   readonly CpuCfsQuota?: boolean | undefined;
-  /** What it cannot limit on this machine, in its words. */
+  /** Docker's warnings, including the limits that it cannot enforce. */
   readonly Warnings?: readonly string[] | null | undefined;
 }
 
@@ -42,7 +42,7 @@ export interface EngineMount {
   readonly TmpfsOptions?: object | undefined;
 }
 
-/** What can change while a container runs. Bytes; shares; microseconds. */
+/** Resources that can be updated on a running container. Memory is in bytes; period and quota are in microseconds. */
 export interface EngineResources {
   readonly CpuShares?: number | undefined;
   readonly CpuPeriod?: number | undefined;
@@ -88,16 +88,16 @@ export interface EngineNetwork {
   readonly GlobalIPv6Address?: string | undefined;
 }
 
-/** What /containers/ID/json tells. Times are RFC 3339 with nanoseconds; 0001-01-01T00:00:00Z is never. */
+/** The response of /containers/ID/json. Times are RFC 3339 with nanoseconds; 0001-01-01T00:00:00Z means unset. */
 export interface EngineContainer {
   readonly Id: string;
-  /** With a slash in front. */
+  /** The container name, with a leading slash. */
   readonly Name: string;
   readonly State: {
     readonly Status: 'created' | 'running' | 'paused' | 'restarting' | 'removing' | 'exited' | 'dead';
     readonly Running: boolean;
     readonly Pid: number;
-    /** 128 + number of the signal that ended it. */
+    /** The exit code, or 128 plus the number of the terminating signal. */
     readonly ExitCode: number;
     readonly OOMKilled: boolean;
     readonly StartedAt: string;
@@ -120,20 +120,20 @@ export interface EngineImage {
   readonly Config?: unknown;
 }
 
-/** A name with a password, or one of the tokens. */
+/** Registry credentials: a user name and password, or a token. */
 export interface EngineCredentials {
   readonly server: string;
   readonly username?: string | undefined;
   readonly password?: string | undefined;
-  /** To be exchanged for others. */
+  /** A refresh token that is exchanged for access tokens. */
   readonly identityToken?: string | undefined;
   readonly registryToken?: string | undefined;
 }
 
 export interface EnginePull {
-  /** As a task names it: `[REGISTRY/]REPOSITORY[:TAG|@DIGEST]`; `latest` without a tag. */
+  /** The image reference, `[REGISTRY/]REPOSITORY[:TAG|@DIGEST]`. The default tag is `latest`. */
   readonly image: string;
-  /** For its registry; undefined: none are known. */
+  /** Credentials for the image's registry, if any are configured. */
   readonly credentials?: EngineCredentials | undefined;
   readonly onProgress?:
     | ((progress: {
@@ -149,9 +149,9 @@ export interface EngineOutput {
   readonly data: Buffer;
 }
 
-/** A line or a part of a long one, with its line end. */
+/** A log line including its terminator, or a fragment of a long line. */
 export interface EngineLogEntry extends EngineOutput {
-  /** As the engine writes it, RFC 3339 with nanoseconds: where to go on. */
+  /** Docker's timestamp (RFC 3339 with nanoseconds), used to resume reading. */
   readonly time: string;
 }
 
@@ -168,32 +168,32 @@ export interface Engine {
   info(): Promise<EngineInfo>;
 
   findImage(image: string, signal?: AbortSignal): Promise<EngineImage | undefined>;
-  /** Settles when the image is there. A pull that says nothing for long has failed. */
+  /** Pulls an image. Fails if Docker reports no progress for too long. */
   pull(pull: EnginePull, signal: AbortSignal): Promise<void>;
 
-  /** Returns its id. */
+  /** Creates a container and returns its id. */
   create(
     name: string,
     config: EngineContainerConfig,
   ): Promise<{ readonly Id: string; readonly Warnings: readonly string[] }>;
-  /** One that runs already is as good. */
+  /** Starts a container. Succeeds if it is already running. */
   start(container: string): Promise<void>;
   findContainer(container: string, signal?: AbortSignal): Promise<EngineContainer | undefined>;
-  /** Also those that have ended. */
+  /** Lists the containers with a label, including exited ones. */
   listContainers(label: string): Promise<readonly { readonly Id: string; readonly Names: readonly string[] }[]>;
-  /** Settles when it runs no more, or is not there, however long that takes; rejects where the engine goes away. */
+  /** Waits without a timeout until the container has stopped or is gone. Rejects if Docker becomes unavailable. */
   waitForEnd(container: string, signal: AbortSignal): Promise<void>;
-  /** A number, or a name as SIGQUIT and SIGRTMIN+3. A container that does not run, or is not there, is left alone. */
+  /** Sends a signal by number or name (SIGQUIT, SIGRTMIN+3). Ignores stopped and missing containers. */
   signal(container: string, signal: number | string, patience?: AbortSignal): Promise<void>;
-  /** With its anonymous volumes, and killed if it runs. One that is not there is as good. */
+  /** Kills and removes a container with its anonymous volumes. Succeeds if it does not exist. */
   remove(container: string): Promise<void>;
   update(container: string, resources: EngineResources): Promise<void>;
-  /** The answer of /containers/ID/stats, read once. */
+  /** Returns one sample of /containers/ID/stats. */
   stats(container: string, signal?: AbortSignal): Promise<unknown>;
 
   /**
-   * From `since` on, what has that very time included, until the container has ended. Engines may stop before the last that it wrote: all is there once
-   * the container does not run.
+   * Follows the log from `since` (inclusive) until the container exits. Docker may close the stream early; only a read
+   * after the exit is certainly complete.
    */
   logs(
     container: string,
@@ -201,13 +201,13 @@ export interface Engine {
     signal: AbortSignal,
   ): AsyncIterable<EngineLogEntry>;
   /**
-   * Its standard streams. With a terminal all bytes are as the program wrote them; without they are frames, which `readFrames` of this folder cuts.
-   * Ending the writable side is the end of the program's input.
+   * Attaches to the standard streams. Output is raw with a terminal, and otherwise multiplexed (see `readFrames`).
+   * Ending the writable side closes stdin.
    */
   attach(container: string, options?: { readonly hasInput: boolean }): Promise<Duplex>;
   resize(container: string, rows: number, columns: number): Promise<void>;
 
-  /** Returns the id for the calls below. */
+  /** Creates an exec instance and returns its id. */
   createExec(container: string, exec: EngineExec): Promise<string>;
   startExec(exec: string, hasTerminal: boolean): Promise<Duplex>;
   resizeExec(exec: string, rows: number, columns: number): Promise<void>;

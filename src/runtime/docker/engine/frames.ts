@@ -1,6 +1,6 @@
 /**
- * What programs without a terminal write, as a Docker engine sends it: frames of one stream each, as
- *   u8 stream | 3 bytes of nothing | u32 length of what follows, big-endian | payload
+ * Decodes Docker's multiplexed output of programs without a terminal. Each frame is:
+ * u8 stream | 3 zero bytes | u32 payload length, big-endian | payload
  */
 import { MesoError } from '../../../base/error.js';
 import type { EngineOutput } from './engine.js';
@@ -8,18 +8,18 @@ import type { EngineOutput } from './engine.js';
 const HEADER_BYTES = 8;
 const MAX_STREAM = 3;
 const STDERR = 2;
-/** What the engine has to say itself. */
+/** The stream number of Docker's own error messages. */
 const ENGINE_ERROR = 3;
 const MAX_ERROR_BYTES = 4096;
 
-/** Cuts a byte stream into what was written, in order. Nothing is held back to complete a frame, and nothing is copied. */
+/** Demultiplexes a byte stream in order. Partial payloads are yielded at once, without copying. */
 export class FrameDecoder {
   readonly #header = Buffer.alloc(HEADER_BYTES);
   #headerBytes = 0;
   #expected = 0;
   #error: Buffer | undefined;
 
-  /** Throws MesoError PROTOCOL where no frame is, and ENGINE_REFUSED with what the engine says in between. */
+  /** Decodes a chunk. Throws PROTOCOL for an invalid header, and ENGINE_REFUSED for an error frame. */
   *push(chunk: Buffer): Iterable<EngineOutput> {
     for (let at = 0; at < chunk.length; ) {
       if (this.#expected === 0) {
@@ -37,7 +37,7 @@ export class FrameDecoder {
     }
   }
 
-  /** Whether nothing of a frame is missing. */
+  /** Whether the decoder is at a frame boundary. */
   get isComplete(): boolean {
     return this.#headerBytes === 0 && this.#expected === 0;
   }

@@ -1,16 +1,16 @@
-/** The log of a container as an engine sends it, with times: cut into what the engine kept as one entry. Pure. */
+/** Splits Docker's timestamped log stream into entries. Pure. */
 import { MesoError } from '../../../base/error.js';
 import type { EngineLogEntry, EngineOutput } from './engine.js';
 import { FrameDecoder } from './frames.js';
 
 const TIME = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)) /;
 const MAX_TIME_CHARS = 36;
-/** Where engines cut a line that is longer. */
+/** Docker splits longer lines at this size. */
 const LONGEST_PART_BYTES = 16 << 10;
 const MAX_ENTRY_BYTES = 16 << 20;
 const NEWLINE = 10;
 
-/** Without a terminal each entry has a frame. */
+/** Reads the log of a container without a terminal, which has one frame per entry. */
 export async function* readFramedLog(stream: AsyncIterable<Buffer>): AsyncGenerator<EngineLogEntry> {
   const decoder = new FrameDecoder();
   let pieces: Buffer[] = [];
@@ -24,7 +24,7 @@ export async function* readFramedLog(stream: AsyncIterable<Buffer>): AsyncGenera
   if (!decoder.isComplete) throw new MesoError('ENGINE_AWAY', 'the Docker engine ended in the middle of a log');
 }
 
-/** With a terminal only the times tell where an entry begins. */
+/** Reads the log of a container with a terminal, in which only timestamps mark the start of an entry. */
 export async function* readTerminalLog(stream: AsyncIterable<Buffer>): AsyncGenerator<EngineLogEntry> {
   let rest: Buffer = Buffer.alloc(0);
   for await (const chunk of stream) {
@@ -45,7 +45,7 @@ function entryOf(name: EngineOutput['name'], entry: Buffer): EngineLogEntry {
   return { name, time, data: entry.subarray(head.length) };
 }
 
-/** undefined: it is not here yet. */
+/** Returns the end offset of the first entry, or undefined if it is incomplete. */
 function endOfEntry(bytes: Buffer): number | undefined {
   const newline = bytes.indexOf(NEWLINE);
   const end = newline < 0 ? undefined : newline + 1;

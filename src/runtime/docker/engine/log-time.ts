@@ -1,13 +1,13 @@
-/** Times in logs of an engine: RFC 3339 with up to nine digits of a second, which dates of this language do not have. Pure. */
+/** Docker log timestamps: RFC 3339 with nanosecond precision, which `Date` cannot represent. Pure. */
 
 const NANOSECOND_DIGITS = 9;
 
-/** As the engine takes it: seconds of the epoch, with nanoseconds. */
+/** Formats a timestamp for Docker's `since` parameter: Unix seconds with nanoseconds. */
 export function secondsOf(time: string): string {
   return `${wholeSecondsOf(time)}.${nanosecondsOf(time)}`;
 }
 
-/** Below 0: `a` is the earlier one. */
+/** Compares timestamps. The result is negative if `a` is earlier. */
 export function compareTimes(a: string, b: string): number {
   if (a === b) return 0;
   const seconds = wholeSecondsOf(a) - wholeSecondsOf(b);

@@ -1,4 +1,4 @@
-/** What an engine tells about a pull: objects, one a line. Pure. */
+/** Parses the progress stream of a Docker pull, which has one JSON object per line. Pure. */
 import { MesoError } from '../../../base/error.js';
 import type { EnginePull } from './engine.js';
 
@@ -7,7 +7,7 @@ interface PullNews {
   readonly status?: string;
   readonly progressDetail?: { readonly current?: number; readonly total?: number };
   readonly errorDetail?: { readonly message?: string };
-  /** Older engines have this one only. */
+  /** The error message. Older Docker versions send no `errorDetail`. */
   readonly error?: string;
 }
 
@@ -27,12 +27,12 @@ export class PullProgress {
 
   constructor(private readonly image: string) {}
 
-  /** Throws ENGINE_REFUSED with what the engine says went wrong. */
+  /** Consumes a chunk. Throws ENGINE_REFUSED if Docker reports a pull error. */
   push(chunk: Buffer): void {
     this.#take(this.#decoder.decode(chunk, { stream: true }));
   }
 
-  /** The last line may lack its end. */
+  /** Flushes the last line, which may lack a newline. */
   end(): void {
     this.#take('\n');
   }
@@ -81,12 +81,12 @@ function parseNews(line: string): PullNews {
     const news: unknown = JSON.parse(line);
     if (typeof news === 'object' && news !== null) return news;
   } catch {
-    // See below.
+    // The error below covers invalid JSON too.
   }
   throw new MesoError('PROTOCOL', `the Docker engine tells of a pull what is no JSON object: ${line.slice(0, 200)}`);
 }
 
-/** Unknown sizes are 0 or -1. */
+/** Returns undefined for an unknown size, which Docker reports as 0 or -1. */
 function positive(bytes: number | undefined): number | undefined {
   return bytes !== undefined && bytes > 0 ? bytes : undefined;
 }

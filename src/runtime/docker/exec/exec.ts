@@ -1,8 +1,8 @@
 /**
- * One program that joins a container of the Docker engine. The engine starts it and knows its exit code, but tells nobody of its end, cannot signal it and
- * lets it go on when its client is gone; so all three are done here.
+ * One exec process in a Docker container. Docker starts it and records its exit code, but does not announce the exit,
+ * signal it, or kill it when its client disconnects. This class does all three.
  *
- * Invariant: `ended` settles once, for an exec that was started, when its program has ended or the engine knows of it no more.
+ * Invariant: after a successful start, `ended` resolves once, when the process has exited or Docker no longer knows it.
  */
 import { type FileHandle, mkdir } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -29,7 +29,7 @@ export interface ExecOptions extends Omit<LogFileOptions, 'owner'> {
 
 const SIGKILL = 9;
 const SANDBOX_MODE = 0o750;
-/** Between two looks whether it has ended. */
+/** Initial interval for polling the exit status. */
 const FIRST_LOOK_MS = 10;
 const MAX_LOOK_MS = 2_000;
 const FIRST_KILL_MS = 20;
@@ -60,7 +60,7 @@ export class Exec {
     return this.spec.streams?.terminal !== undefined;
   }
 
-  /** `starting`: before the program runs. Throws what the engine says, or what `starting` does; it never runs then. */
+  /** Calls `starting` and then starts the process. If Docker or `starting` throws, the process never runs. */
   async run(starting: () => Promise<void>): Promise<void> {
     const { argv, environment, execUser, program, streams, user, workingDir } = this.spec;
     const { clock, engine } = this.options;
@@ -87,7 +87,7 @@ export class Exec {
     if (this.#isUnwanted) await this.kill();
   }
 
-  /** From `starting` on. Whoever leaves it ends it. */
+  /** Returns the streams, which are usable from the `starting` callback on. Closing them kills the process. */
   attach(): ContainerStreams {
     const connection = this.#connection.promise;
     const close = () => {
@@ -107,13 +107,16 @@ export class Exec {
     };
   }
 
-  /** To all that it started. */
+  /** Signals the process and its descendants. */
   async signal(signalNumber: number): Promise<void> {
     if (signalNumber === SIGKILL) await this.kill();
     else await this.#signal(signalNumber);
   }
 
-  /** Settles when it has ended, or was killed as often as makes sense. One that is being started may not be there yet. */
+  /**
+   * Sends SIGKILL until the process exits or the retries run out. Retries are needed because a starting process may not
+   * exist yet.
+   */
   async kill(): Promise<void> {
     this.#isUnwanted = true;
     if (this.#startedAtMs === 0) return;
@@ -133,7 +136,7 @@ export class Exec {
     if (this.spec.streams === undefined) await this.#keepOutput(connection);
     else await connection.ended;
     const exitCode = await this.#findExitCode();
-    // The engine was started again, and the program may not have noticed.
+    // Docker restarted, and the process may have survived.
     if (exitCode === undefined) await signalMarked([this.container], [this.#mark], SIGKILL).catch(() => undefined);
     this.#end.resolve({
       containerId: this.spec.containerId,
@@ -143,7 +146,10 @@ export class Exec {
     });
   }
 
-  /** Nobody has its streams. On a full disk its output is lost, and it goes on. */
+  /**
+   * Writes the output of an unattached exec to its sandbox. On a full disk, output is dropped and the process
+   * continues.
+   */
   async #keepOutput(connection: ProgramConnection): Promise<void> {
     connection.endInput();
     const sandbox = await this.#openSandbox().catch(() => undefined);
@@ -162,7 +168,7 @@ export class Exec {
     return openSandbox(sandboxDir);
   }
 
-  /** Its output has ended, which is most often its end. undefined: the engine does not know. */
+  /** Polls for the exit code after the output has closed. Returns undefined if Docker does not know it. */
   async #findExitCode(): Promise<number | undefined> {
     for (let pauseMs = FIRST_LOOK_MS; ; pauseMs = Math.min(MAX_LOOK_MS, 2 * pauseMs)) {
       const found = await this.options.engine.findExec(this.#id).catch(() => 'unknown' as const);

@@ -1,4 +1,6 @@
-/** All programs that join containers of the Docker engine: sessions of people and checks. They end with the agent. */
+/**
+ * Tracks the exec processes of interactive sessions and checks in Docker containers. They are killed on agent shutdown.
+ */
 import { MesoError, messageOf } from '../../../base/error.js';
 import type { ContainerCheckpoint, ContainerizerEvents, ContainerProcess, ContainerSpec } from '../../containerizer.js';
 import type { ContainerStreams } from '../../streams/container-streams.js';
@@ -25,7 +27,7 @@ export class Execs {
     return this.#execs.has(containerId);
   }
 
-  /** `container`: the one that it joins. As `Containerizer.launch`. */
+  /** Starts an exec process in `container`. See `Containerizer.launch`. */
   async launch(
     spec: ContainerSpec & { readonly joins: string },
     container: ContainerInit,
@@ -36,7 +38,7 @@ export class Execs {
       new MesoError('LAUNCH_FAILED', why, { cause, details: { containerId } });
     if (this.has(containerId)) throw refuse(`the container ${containerId} exists already`);
     const exec = new Exec(spec, container, this.#options);
-    // Nobody looks for it after this agent.
+    // Exec processes are not recovered after an agent restart.
     const checkpoint = engineCheckpoint(spec);
     this.#execs.set(containerId, exec);
     try {
@@ -59,12 +61,14 @@ export class Execs {
     return exec.attach();
   }
 
-  /** Unknown ones are ignored. */
+  /** Signals an exec process. Unknown ids are ignored. */
   async signal(containerId: string, signalNumber: number): Promise<void> {
     await this.#execs.get(containerId)?.signal(signalNumber);
   }
 
-  /** Kills what an earlier agent has left in containers that run, by the ids that agents have for them. */
+  /**
+   * Kills exec processes left from before an agent restart. `hosts` holds the running containers by Mesos container id.
+   */
   async endLeft(hosts: ReadonlyMap<string, ContainerInit>): Promise<void> {
     if (hosts.size > 0)
       await signalMarked(

@@ -1,6 +1,7 @@
 /**
- * Finds the processes of an exec in its container, as an engine can neither signal nor end one. All that an exec starts inherits a variable, wherever it
- * goes. Only processes in the container's cgroups are asked for it: to read the variables of one that hangs can take for ever.
+ * Finds the processes of an exec by an inherited environment variable, because Docker cannot signal them. Only
+ * processes in the container's cgroups are inspected, since reading the environment of a hung process can block
+ * forever.
  */
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
@@ -10,12 +11,15 @@ import type { ContainerInit } from '../container-init.js';
 
 const VARIABLE = 'MESOCTL_EXEC';
 
-/** For the environment of an exec. */
+/** Returns the `NAME=VALUE` environment entry that marks the processes of an exec. */
 export function markOf(...ids: readonly string[]): string {
   return `${VARIABLE}=${ids.join('.')}`;
 }
 
-/** To all in those containers that have one of the marks, or one that begins so. Throws what the system says where one may not be signalled. */
+/**
+ * Signals every process in `containers` with an environment entry that starts with one of `marks`. Throws the system
+ * error if that is not permitted.
+ */
 export async function signalMarked(
   containers: readonly ContainerInit[],
   marks: readonly string[],

@@ -1,13 +1,13 @@
 /**
- * Signals an exec for an agent that is not root, and so can neither look into processes of others nor signal them: the engine runs `kill` in the container,
- * which has to have a shell. Who has gone from his parent is not found.
+ * Signals an exec when the agent is not root and cannot inspect or signal other users' processes. Docker runs `kill` in
+ * the container, which needs a shell. Reparented descendants are missed.
  */
 import { findDescendants, findNamespacePids } from '../../process-tree.js';
 import type { Engine } from '../engine/engine.js';
 
 const ROOT = '0';
 
-/** Settles when it was done, or could not be. Throws what the engine says. */
+/** Signals an exec and its descendants on a best-effort basis. Throws Docker's errors. */
 export async function signalInside(
   engine: Pick<Engine, 'createExec' | 'findExec' | 'startExec'>,
   container: string,
@@ -17,7 +17,7 @@ export async function signalInside(
   const { Pid: pid = 0, Running: isRunning = false } = (await engine.findExec(exec)) ?? {};
   if (!isRunning || pid === 0) return;
   const pids = await Promise.all([pid, ...(await findDescendants(pid)).keys()].map(findNamespacePids));
-  // As the container numbers them; of those that have ended there is none.
+  // Use the pids in the container's namespace. Exited processes have none.
   const targets = pids.flatMap((numbers) => numbers.slice(-1).map(String));
   if (targets.length === 0) return;
   const Cmd = ['/bin/sh', '-c', `kill -${signalNumber} "$@"`, 'sh', ...targets];

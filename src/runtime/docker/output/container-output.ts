@@ -1,6 +1,6 @@
 /**
- * Brings what a container writes from the engine's log into its sandbox. The engine keeps it meanwhile, so who was away, agent or engine, goes on where
- * it stopped.
+ * Copies a container's output from Docker's log to the sandbox. Copying resumes at the same position after the agent or
+ * Docker restarts.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { MesoError, messageOf } from '../../../base/error.js';
@@ -13,7 +13,7 @@ import { flagIncompleteOutput, streamOutput } from './streamed-output.js';
 
 export interface ContainerOutputOptions extends OutputFilesOptions {
   readonly engine: Pick<Engine, 'findContainer' | 'logs'>;
-  /** As the engine names it. */
+  /** The Docker id or name of the container. */
   readonly container: string;
   readonly logger: Logger;
   /** An attach connection that was opened before the container started. Docker's log is then read only if the connection breaks. */
@@ -22,11 +22,11 @@ export interface ContainerOutputOptions extends OutputFilesOptions {
 
 const FIRST_PAUSE_MS = 50;
 const MAX_PAUSE_MS = 5_000;
-/** In a row: an engine that cannot give the output says so every time. */
+/** Consecutive rejected log requests before giving up. Docker rejects every request for an unreadable log. */
 const MAX_REFUSALS = 5;
 
 export class ContainerOutput {
-  /** All that the container wrote before it ended is in the files, or cannot be had. Never rejects. */
+  /** Resolves when all output of the exited container is copied or known to be unavailable. Never rejects. */
   readonly finished: Promise<void>;
   readonly #options: ContainerOutputOptions;
   readonly #leaving = new AbortController();
@@ -52,7 +52,7 @@ export class ContainerOutput {
     this.#wasDisconnected = true;
   }
 
-  /** The container goes on, and so does the next agent with its output. */
+  /** Stops copying. The container keeps running, and the agent resumes after its restart. */
   async close(): Promise<void> {
     this.#leaving.abort();
     this.#options.connection?.close();
@@ -97,10 +97,10 @@ export class ContainerOutput {
     }
   }
 
-  /** Returns whether that was all there will ever be. */
+  /** Copies the log from the saved position. Returns true if no more output can follow. */
   async #readOn(files: OutputFiles): Promise<boolean> {
     const { container, engine } = this.#options;
-    // Looked at first: an engine that stops ends its answer as if the container had ended.
+    // Inspect first: a stopping daemon closes the log stream as if the container had exited.
     const { signal } = this.#leaving;
     const found = await engine.findContainer(container, signal);
     if (found === undefined) return true;

@@ -1,7 +1,7 @@
 /**
- * stdout or stderr of a program that no supervisor of ours has: a file of bounded size in a sandbox, which begins anew when it is full, by the rules
- * of supervisor/logs.c. The sandbox belongs to the task, so nothing in it is trusted: files are opened by the descriptor of their directory, no link
- * is followed, and what is no regular file is moved out of the way. What cannot be written is lost; a program never waits for a disk.
+ * A rotating stdout or stderr file for a process without a supervisor, with the rules of supervisor/logs.c. The task
+ * controls the sandbox, so files are opened relative to its descriptor, links are not followed, and non-regular files
+ * are moved aside. Output that cannot be written is dropped instead of blocking the process.
  */
 import { constants } from 'node:fs';
 import { type FileHandle, lstat, open, rename, unlink } from 'node:fs/promises';
@@ -20,9 +20,9 @@ const MAX_EXCESS_BYTES = 8 * 1024 * 1024;
 
 export interface LogFileOptions {
   readonly maxBytes: number;
-  /** Older ones: NAME.1, the newest, to NAME.N. */
+  /** Number of rotated files to retain, from NAME.1 (newest) to NAME.N. */
   readonly oldFiles: number;
-  /** undefined: they stay the agent's. */
+  /** Owner of the files. Defaults to the agent's user. */
   readonly owner?: { readonly uid: number; readonly gid: number } | undefined;
   /** Returns true if `append` should exceed the size limit instead of waiting for an attached client. */
   readonly mustDrain?: (() => Promise<boolean>) | undefined;
@@ -30,13 +30,13 @@ export interface LogFileOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** How far a log had come. */
+/** The inode and size of the live log file at one moment. */
 export interface LogMark {
   readonly inode: number;
   readonly size: number;
 }
 
-/** For `LogFile`; to be closed after those in it. Throws what the system says. */
+/** Opens a sandbox directory for `LogFile`. Close it after its log files. Throws system errors. */
 export function openSandbox(path: string): Promise<FileHandle> {
   return open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW);
 }
@@ -70,7 +70,7 @@ export class LogFile {
     return flagCursor(this.sandbox, this.name);
   }
 
-  /** Returns whether it began anew meanwhile. One call at a time. Never rejects. */
+  /** Appends data and returns whether the log rotated. Calls must not overlap. Never rejects. */
   async append(data: Buffer): Promise<boolean> {
     let hasRotated = false;
     try {
@@ -93,7 +93,7 @@ export class LogFile {
     return hasRotated;
   }
 
-  /** undefined: there is no file, and none can be made. */
+  /** Returns the current position, or undefined if the file cannot be opened or created. */
   async mark(): Promise<LogMark | undefined> {
     try {
       const { ino, size } = await (this.#file ?? (await this.#open())).stat();
@@ -103,7 +103,7 @@ export class LogFile {
     }
   }
 
-  /** How much came into this file and newer ones after `mark`, which an earlier agent took. */
+  /** Returns the number of bytes written, across rotations, since a mark from before the agent restarted. */
   async writtenSince({ inode, size }: LogMark): Promise<number> {
     let newer = 0;
     for (let age = 0; age <= this.options.oldFiles; age++) {
@@ -115,7 +115,7 @@ export class LogFile {
     return newer;
   }
 
-  /** Somebody who begins to read late could not tell that older output is gone. */
+  /** Creates NAME.truncated, so that later readers know that older output is missing. */
   async markLoss(): Promise<void> {
     const mark = await open(`${this.#path(0)}.truncated`, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW, MODE).catch(
       () => undefined,
@@ -146,7 +146,7 @@ export class LogFile {
     return file;
   }
 
-  /** undefined: something else has its name. */
+  /** Opens the live file. Returns undefined if something other than a regular file has its name. */
   async #openRegular(flags: number): Promise<FileHandle | undefined> {
     const file = await open(this.#path(0), flags, MODE).catch((error: NodeJS.ErrnoException) => {
       if (['ELOOP', 'ENXIO', 'EISDIR', 'EEXIST'].includes(error.code ?? '')) return undefined;
@@ -166,7 +166,7 @@ export class LogFile {
     return undefined;
   }
 
-  /** By renaming, so that whoever follows the open file reads it to its end. */
+  /** Rotates by renaming, so that readers of the open file can finish it. Returns the new live file. */
   async #replace(): Promise<FileHandle> {
     const { oldFiles } = this.options;
     if (oldFiles === 0 || (await lstat(this.#path(oldFiles)).catch(() => undefined)) !== undefined)
@@ -209,7 +209,7 @@ export class LogFile {
       this.#file = await this.#replace();
       await full.close();
     } catch {
-      // The task keeps us from it: there is one file, and it is cut.
+      // The task prevents the rotation, so truncate the live file instead.
       await this.markLoss();
       await this.flagCursor();
       await full.truncate();

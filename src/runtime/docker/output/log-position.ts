@@ -1,20 +1,20 @@
 /**
- * Where one stream of a container stands in the engine's log. Each entry has a time; those of one stream are in order, those of both together need not
- * be, as each is written down by itself. Pure.
+ * Tracks the position of one stream in Docker's log by timestamp. Timestamps are ordered within a stream but not across
+ * stdout and stderr, which are logged independently. Pure.
  */
 import { compareTimes } from '../engine/log-time.js';
 
-/** The last entry that was taken. */
+/** Identifies the last consumed log entry. */
 export interface LogPosition {
   readonly time: string;
-  /** So many entries in a row had that time. */
+  /** Number of consumed entries with this timestamp. */
   readonly count: number;
 }
 
-/** So late the engine may write an entry down: it waits for its disk. */
+/** How far out of order Docker may log an entry when its disk is slow. */
 const DISORDER_MS = 10_000;
 
-/** From where on the log has to be read so that nothing is missed; undefined: from its beginning. */
+/** Returns the timestamp from which to resume without missing entries, or undefined to read the whole log. */
 export function readingStart(positions: readonly (LogPosition | undefined)[]): string | undefined {
   const times = positions.flatMap((position) => (position === undefined ? [] : [position.time])).sort(compareTimes);
   const latest = times.at(-1);
@@ -24,15 +24,15 @@ export function readingStart(positions: readonly (LogPosition | undefined)[]): s
   return first !== undefined && compareTimes(first, earliest) > 0 ? first : earliest;
 }
 
-/** Finds the place in a log that is read again. */
+/** Skips entries that were already consumed when a log is read again. */
 export class LogReader {
   #position: LogPosition | undefined;
-  /** What was taken before; undefined: all that comes is new. */
+  /** The position to skip to. Undefined once all further entries are new. */
   #known: LogPosition | undefined;
   #seen = 0;
   #hasGap = false;
 
-  /** `start`: from where on the log is read. */
+  /** `start` is the timestamp from which the log is read. */
   constructor(known: LogPosition | undefined, start: string | undefined) {
     this.#position = known;
     this.#known = known !== undefined && start !== undefined && compareTimes(known.time, start) < 0 ? undefined : known;
@@ -42,14 +42,14 @@ export class LogReader {
     return this.#position;
   }
 
-  /** Tells once that the last entry which was known is not there any more, so that others after it may be gone as well. */
+  /** Returns true once if the last consumed entry is no longer in the log, so that later entries may be missing too. */
   takeGap(): boolean {
     const hasGap = this.#hasGap;
     this.#hasGap = false;
     return hasGap;
   }
 
-  /** Whether it is new. */
+  /** Advances past an entry and returns whether it is new. */
   take(time: string): boolean {
     if (this.#known !== undefined && this.#isKnown(time, this.#known)) return false;
     this.#known = undefined;
