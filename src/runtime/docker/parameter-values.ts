@@ -1,4 +1,4 @@
-/** Values of flags of `docker run`, as an engine wants them. Pure. */
+/** Parses the values of `docker run` flags into their API representation. Pure. */
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { parseDuration } from '../../base/text/duration.js';
 import { parseSize } from '../../base/text/size.js';
@@ -9,7 +9,7 @@ import { type Flags, list, type Members, map, one, type Reader, readFields } fro
 const NS_PER_MS = 1e6;
 const MAX_PORT = 65_535;
 
-/** As Go reads them. */
+/** Parses a boolean like Go's `strconv.ParseBool`. */
 export function readBoolean(text: string): boolean | Rejection {
   if (/^(1|t|true)$/i.test(text)) return true;
   return /^(0|f|false)$/i.test(text) ? false : reject('invalid', `"${text}" is neither true nor false`);
@@ -24,7 +24,7 @@ export function readBytes(text: string): number | Rejection {
   return isRejection(bytes) ? bytes : Math.floor(bytes);
 }
 
-/** -1: as much as there is. */
+/** Parses a swap size, where -1 means unlimited. */
 export function readSwap(text: string): number | Rejection {
   return text === '-1' ? -1 : readBytes(text);
 }
@@ -34,12 +34,12 @@ export function readNanoseconds(text: string): number | Rejection {
   return isRejection(ms) ? ms : Math.round(ms * NS_PER_MS);
 }
 
-/** The agent has none that it could pass on. */
+/** Requires NAME=VALUE. A bare name is rejected, because the agent does not pass on its own environment. */
 export function readVariable(text: string): string | Rejection {
   return /^[^=]+=/.test(text) ? text : reject('invalid', `"${text}" is not NAME=VALUE`);
 }
 
-/** /dev/fuse, /dev/sda:/dev/xvda, /dev/sda:r, /dev/sda:/dev/xvda:rw */
+/** Parses a device such as /dev/fuse, /dev/sda:/dev/xvda, /dev/sda:r or /dev/sda:/dev/xvda:rw. */
 export function readDevice(text: string): EngineDevice | Rejection {
   const [, onHost, inContainer = onHost, rights = 'rwm'] =
     /^(\/[^:*]+)(?::(\/[^:]+))?(?::([rwm]{1,3}))?$/.exec(text) ?? [];
@@ -48,7 +48,7 @@ export function readDevice(text: string): EngineDevice | Rejection {
     : { PathOnHost: onHost, PathInContainer: inContainer, CgroupPermissions: rights };
 }
 
-/** /dev/sda:500, /dev/sda:1mb */
+/** Returns a parser for a per-device weight or rate, such as /dev/sda:500 or /dev/sda:1mb. */
 export function readOfDevice(member: 'Rate' | 'Weight', read: Reader<number> = readNumber): Reader<object> {
   return (text) => {
     const [, path, rest = ''] = /^(\/[^:]+):(.+)$/.exec(text) ?? [];
@@ -58,7 +58,7 @@ export function readOfDevice(member: 'Rate' | 'Weight', read: Reader<number> = r
   };
 }
 
-/** nofile=1024, nofile=1024:2048 */
+/** Parses a ulimit such as nofile=1024 or nofile=1024:2048. */
 export function readUlimit(text: string): Ulimit | Rejection {
   const [, name, soft, hard = soft] = /^([a-z]+)=(-?\d+)(?::(-?\d+))?$/.exec(text) ?? [];
   return name === undefined
@@ -66,7 +66,7 @@ export function readUlimit(text: string): Ulimit | Rejection {
     : { Name: name, Soft: Number(soft), Hard: Number(hard) };
 }
 
-/** 80, 53/udp, 8000-8010 */
+/** Parses a port or range such as 80, 53/udp or 8000-8010. */
 export function readExposedPorts(text: string): Members | Rejection {
   const [, first, last = first, protocol = 'tcp'] = /^(\d{1,5})(?:-(\d{1,5}))?(?:\/([a-z]+))?$/.exec(text) ?? [];
   const count = Number(last) - Number(first) + 1;
@@ -74,13 +74,15 @@ export function readExposedPorts(text: string): Members | Rejection {
   return Object.fromEntries(Array.from({ length: count }, (_, i) => [`${Number(first) + i}/${protocol}`, {}]));
 }
 
-/** /run, /run:rw,size=64m */
+/** Parses a tmpfs mount such as /run or /run:rw,size=64m. */
 export function readTmpfs(text: string): Members {
   const [, place = '', options = ''] = /^([^:]*):?(.*)$/s.exec(text) ?? [];
   return { [place]: options };
 }
 
-/** `docker run` reads the file of a profile and sends what is in it. */
+/**
+ * Validates `--security-opt`. A seccomp profile must be inline JSON, because only the Docker CLI reads profile files.
+ */
 export function readSecurity(text: string): string | Rejection {
   const [, profile] = /^seccomp[=:](.*)$/s.exec(text) ?? [];
   const isFile = profile !== undefined && !/^(unconfined|builtin|\s*\{.*)$/s.test(profile);
@@ -110,12 +112,12 @@ const FLAGS_OF_MOUNT: Flags = {
   'volume-subpath': one('VolumeOptions.Subpath'),
 };
 
-/** type=bind,source=/srv,target=/srv,readonly */
+/** Parses a mount such as type=bind,source=/srv,target=/srv,readonly. */
 export function readMount(text: string): Members | Rejection {
   return readFields(text, FLAGS_OF_MOUNT, { Type: 'volume' });
 }
 
-/** Of the mounts below the directory. */
+/** Parses `bind-recursive`, which controls how submounts are treated. */
 function readRecursion(text: string): Members | Rejection {
   const known: Readonly<Record<string, Members>> = {
     enabled: {},
@@ -141,7 +143,7 @@ const FLAGS_OF_GPUS: Flags = {
   options: map('Options', (text) => Object.fromEntries(text.split(',').map((pair) => pair.split('=', 2)))),
 };
 
-/** all, 2, "device=0,1", capabilities=utility */
+/** Parses a `--gpus` value such as all, 2, "device=0,1" or capabilities=utility. */
 export function readGpus(text: string): Members | Rejection {
   const gpus = readFields(/^(all|\d+)(,|$)/.test(text) ? `count=${text}` : text, FLAGS_OF_GPUS);
   if (isRejection(gpus)) return gpus;

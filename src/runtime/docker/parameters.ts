@@ -1,6 +1,6 @@
 /**
- * `docker.parameters`: flags of `docker run`, by their long names, and what each is in the body of /containers/create. Every flag that Docker documents is in
- * one of these tables. Pure.
+ * Maps `docker.parameters`, the long flags of `docker run`, to the body of /containers/create. Every documented flag
+ * appears in one of these tables. Pure.
  */
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
@@ -25,7 +25,9 @@ import {
 } from './parameter-values.js';
 import { PUBLISH_PARAMETER } from './published-ports.js';
 
-/** Members of `EngineContainerConfig`; those of `Endpoint` belong to the container's one network. */
+/**
+ * Supported flags and their fields in `EngineContainerConfig`. `Endpoint` fields apply to the container's only network.
+ */
 const FLAGS: Flags = {
   'add-host': list('HostConfig.ExtraHosts'),
   annotation: map('HostConfig.Annotations'),
@@ -102,21 +104,21 @@ const FLAGS: Flags = {
   workdir: one('WorkingDir'),
 };
 
-/** With one place alone it is a volume of the container's own. */
+/** A `--volume` with only a container path creates an anonymous volume. */
 const OWN_VOLUME = map('Volumes', (place) => ({ [place]: {} }));
-/** One that a file on the machine describes (CDI). */
+/** A device that is named through the Container Device Interface (CDI). */
 const DESCRIBED_DEVICE = list('HostConfig.DeviceRequests', (name) => ({ Driver: 'cdi', DeviceIDs: [name] }));
-/** An engine knows it as two lists. */
+/** The API expresses `systempaths=unconfined` as two empty lists. */
 const SYSTEM_PATHS = map('HostConfig', () => ({ MaskedPaths: [], ReadonlyPaths: [] }));
 
-/** Looked at elsewhere (network-mode.ts, published-ports.ts). */
+/** Flags that network-mode.ts and published-ports.ts handle. */
 const OF_NETWORK: ReadonlySet<string> = new Set(['net', 'network', PUBLISH_PARAMETER]);
 
 const SIZE = 'say it by resources and limits of the task';
 const STREAMS = "the agent has the container's streams";
 const FILE = 'there is no such file at the agent: give what is in it, one by one';
 const WINDOWS = 'it is for Windows';
-/** What to do instead. */
+/** Unsupported flags, each with the reason or an alternative. */
 const REFUSED: Readonly<Record<string, string>> = {
   attach: STREAMS,
   cidfile: 'the status of the task has its container',
@@ -150,7 +152,7 @@ const REFUSED: Readonly<Record<string, string>> = {
   'use-api-socket': 'mount the socket as a volume',
 };
 
-/** Each changes `config` as if it stood behind it on the command line. Throws MesoError LAUNCH_FAILED. */
+/** Applies the parameters to `config` in order, like trailing command-line flags. Throws LAUNCH_FAILED. */
 export function withParameters(config: Members, parameters: readonly mesos.Parameter[]): Members {
   return parameters
     .filter((parameter) => !isDone(parameter))

@@ -1,4 +1,4 @@
-/** By which ports of its machine others reach a container: `docker.port_mappings`, and what parameters add as `docker run --publish` has it. Pure. */
+/** The published ports of a container, from `docker.port_mappings` and `publish` parameters. Pure. */
 import { MesoError } from '../../base/error.js';
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -10,7 +10,7 @@ import { sharesNetwork } from './network-mode.js';
 export const PUBLISH_PARAMETER = 'publish';
 
 interface PublishedPort {
-  /** Of the machine; undefined: all. */
+  /** The host address to bind. Undefined means all addresses. */
   readonly hostIp?: string | undefined;
   readonly hostPort: number;
   readonly containerPort: number;
@@ -34,7 +34,10 @@ function publishedPorts(container: mesos.ContainerInfo | undefined): readonly Pu
   return ports;
 }
 
-/** `127.0.0.1:31000-31001:80-81/udp`. Without a port of the machine the engine would take one that is not the task's. */
+/**
+ * Parses a value such as `127.0.0.1:31000-31001:80-81/udp`. The host port is required, or Docker would pick one outside
+ * the task's resources.
+ */
 function readPublished(text: string): readonly PublishedPort[] | Rejection {
   const [, hostIp, ...parts] = PUBLISHED.exec(text) ?? [];
   const [first, last = first, inner, innerLast = inner] = parts.slice(0, 4).map((part) => part && Number(part));
@@ -48,7 +51,7 @@ function readPublished(text: string): readonly PublishedPort[] | Rejection {
   });
 }
 
-/** In the words of Mesos; none where they were refused. */
+/** Returns the published ports as Mesos port mappings, or none if they are invalid. */
 export function publishedMappings(
   container: mesos.ContainerInfo | undefined,
 ): readonly mesos.NetworkInfo_PortMapping[] {
@@ -59,7 +62,7 @@ export function publishedMappings(
   });
 }
 
-/** `resources`: all that counts for the container. */
+/** Validates the published ports against the container's total `resources`. */
 export function findPublishedFault(
   container: mesos.ContainerInfo,
   resources: readonly mesos.Resource[],

@@ -1,10 +1,10 @@
-/** Signals by the names that Docker takes, as numbers of Linux. Pure. */
+/** Converts Docker's signal names to Linux signal numbers. Pure. */
 import { constants } from 'node:os';
 
 const SIGRTMIN = 34;
 const SIGRTMAX = 64;
 
-/** `15`, `TERM`, `SIGTERM`, `SIGRTMIN+3`. undefined: no such signal. */
+/** Accepts forms such as `15`, `TERM`, `SIGTERM` and `SIGRTMIN+3`. Returns undefined for an unknown signal. */
 export function signalNumberOf(signal: number | string): number | undefined {
   const text = String(signal).toUpperCase();
   if (/^\d+$/.test(text)) return Number(text);

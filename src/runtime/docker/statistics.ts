@@ -1,11 +1,13 @@
-/** What a container uses, from the engine's answer about it: on machines with cgroups v1 that names the memory in other words than with v2. Pure. */
+/**
+ * Converts Docker's /stats response to resource statistics. Its memory fields differ between cgroup v1 and v2. Pure.
+ */
 import type * as mesos from '../../wire/gen/mesos.js';
 
 const NSEC_PER_SEC = 1_000_000_000;
 
 type Part = Readonly<Record<string, unknown>>;
 
-/** What the answer lacks is undefined. */
+/** Converts a /stats response. Missing values are undefined. */
 export function statisticsOf(answer: unknown): Partial<mesos.ResourceStatistics> {
   const { cpu_stats, memory_stats, networks, pids_stats } = partOf(answer);
   return {
@@ -16,7 +18,7 @@ export function statisticsOf(answer: unknown): Partial<mesos.ResourceStatistics>
   };
 }
 
-/** What it cannot do without, as `memoryInUse` has it. */
+/** Returns memory usage in bytes without the reclaimable page cache, like `memoryInUse`. */
 export function memoryInUseOf(answer: unknown): number {
   const memory = partOf(partOf(answer).memory_stats);
   const stats = partOf(memory.stats);
@@ -38,7 +40,7 @@ function cpuStatistics({ cpu_usage, throttling_data }: Part): Partial<mesos.Reso
   };
 }
 
-/** `total_...` are of v1, and count what is in cgroups below as well. */
+/** Converts memory counters. The `total_...` fields come from cgroup v1 and include child cgroups. */
 function memoryStatistics(memory: Part): Partial<mesos.ResourceStatistics> {
   const stats = partOf(memory.stats);
   const either = (v2: string, v1: string) => numberIn(stats, v2) ?? numberIn(stats, v1);
@@ -58,7 +60,7 @@ function memoryStatistics(memory: Part): Partial<mesos.ResourceStatistics> {
   };
 }
 
-/** One with the network of the machine has no interfaces of its own. */
+/** Sums the counters of all interfaces. A container on the host network has none. */
 function traffic(interfaces: readonly Part[]): Partial<mesos.ResourceStatistics> {
   if (interfaces.length === 0) return {};
   const sum = (name: string) => interfaces.reduce((total, counters) => total + (numberIn(counters, name) ?? 0), 0);

@@ -1,4 +1,4 @@
-/** From what an engine says of a container that has ended to what the agent is told. Pure. */
+/** Converts Docker's state of an exited container to a `ContainerTermination`. Pure. */
 import type { ContainerTermination } from '../containerizer.js';
 import type { EngineContainer } from './engine/engine.js';
 import { waitStatusOf } from './exit-status.js';
@@ -7,7 +7,10 @@ const BYTES_PER_MB = 1024 * 1024;
 const SIGKILL = 9;
 const NEVER = '0001-01-01T00:00:00Z';
 
-/** `found` undefined: somebody removed it, and nobody knows how it ended. `wasKilled`: the agent killed it. */
+/**
+ * Builds the termination. If `found` is undefined, the container was removed externally and its status is unknown.
+ * `wasKilled` means that the agent killed it.
+ */
 export function terminationOf(
   containerId: string,
   found: EngineContainer | undefined,
@@ -19,19 +22,19 @@ export function terminationOf(
   const finishedAtMs = timeOf(FinishedAt) ?? nowMs;
   if (startedAtMs === undefined) return { containerId, finishedAtMs };
   const ended = { containerId, waitStatus: waitStatusOf(ExitCode), startedAtMs, finishedAtMs };
-  // The engine remembers it of any process in there, at any time: only who was killed can have died of it.
+  // OOMKilled covers any process of the container at any time, so it explains the exit only after a SIGKILL.
   if (!OOMKilled || ExitCode === 0) return ended;
   if (ended.waitStatus === SIGKILL && !wasKilled) return { ...ended, limitation: limitationOf(found) };
   return { ...ended, cause: 'a process in its container had been killed for want of memory' };
 }
 
-/** undefined: it has not come yet. */
+/** Converts a Docker timestamp to Unix ms, or to undefined if it is unset. */
 function timeOf(time: string): number | undefined {
   const ms = time === NEVER ? Number.NaN : Date.parse(time);
   return Number.isNaN(ms) ? undefined : ms;
 }
 
-/** The engine does not say how much was used. */
+/** Describes an exceeded memory limit. Docker does not report the usage. */
 function limitationOf({ HostConfig: { Memory } }: EngineContainer): ContainerTermination['limitation'] {
   const limitMb = Memory / BYTES_PER_MB;
   return {

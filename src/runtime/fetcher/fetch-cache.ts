@@ -1,18 +1,17 @@
 /**
- * Files that tasks asked to keep (`cache` of a URI), for the next task of the same user that asks for the same URI. What was used longest ago
- * goes first when there is no room; what a task is just using stays. Only the agent can read its directory, and an agent begins with
- * an empty one.
+ * An LRU cache for URIs with `cache` set, keyed by user and URI. Entries in use are never evicted. The directory is
+ * private to the agent and is cleared at startup.
  *
- * Invariant: the sizes of all entries together never exceed the limit.
+ * Invariant: the total size of all entries never exceeds the limit.
  */
 import { existsSync, mkdirSync, readdirSync, rmSync, statfsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Deferred, deferred } from '../deferred.js';
 
-/** The number of its agent's process is in it: two agents may have one directory. */
+/** Cache file names contain the agent's pid, because two agents may share the directory. */
 const FILE_NAME = /^c\d+-\d+$/;
 
-/** The cache never takes this last part of a disk. */
+/** The fraction of the disk that the cache leaves free. */
 const KEPT_FREE = 0.05;
 
 interface Entry {
@@ -22,18 +21,18 @@ interface Entry {
   mode?: number | undefined;
   users: number;
   state: 'filling' | 'filled' | 'dropped';
-  /** When it is filled or dropped. */
+  /** Resolves when the entry is filled or dropped. */
   readonly settled: Deferred<void>;
 }
 
 /** The use of an entry by one task; `release` ends it. */
 export interface CacheLease {
   readonly path: string;
-  /** False: the task that has it puts the file there. */
+  /** Whether the file is already cached. If not, the holder of the lease writes it. */
   readonly isFilled: boolean;
   /** The value that was passed to `fill`. */
   readonly mode: number | undefined;
-  /** Whether there is room for so many bytes; they are counted from then on. */
+  /** Reserves cache space. Returns false if there is not enough. */
   reserve(bytes: number): boolean;
   /** Marks the file as complete. `mode` holds the permission bits of its source, if that is a local file. */
   fill(mode?: number): void;
@@ -41,7 +40,7 @@ export interface CacheLease {
 }
 
 export class FetchCache {
-  /** The one that was used longest ago comes first. */
+  /** Entries by key, least recently used first. */
   readonly #entries = new Map<string, Entry>();
   readonly #directory: string;
   readonly #maxBytes: number;
@@ -57,14 +56,15 @@ export class FetchCache {
     return { totalBytes: this.#maxBytes, usedBytes: this.#usedBytes };
   }
 
-  /** Removes what an earlier agent left; other files there are not ours. */
+  /** Deletes cache files from before an agent restart, and no other files. */
   clear(): void {
     for (const name of namesIn(this.#directory))
       if (FILE_NAME.test(name)) rmSync(join(this.#directory, name), { force: true });
   }
 
   /**
-   * Waits for a task that is just fetching the file. undefined: that one did not get it, there can be no cache, or `signal` was aborted.
+   * Leases an entry, waiting if another task is fetching it. Returns undefined if that fetch fails, the cache is
+   * unusable or `signal` aborts.
    */
   async take(key: string, signal: AbortSignal): Promise<CacheLease | undefined> {
     const known = this.#find(key);
@@ -76,7 +76,10 @@ export class FetchCache {
     return this.#lease(known);
   }
 
-  /** One that others can write to is none: they would choose what tasks run. */
+  /**
+   * Creates the directory and returns whether it is safe. Other users who could write to it would control what tasks
+   * run.
+   */
   #hasDirectory(): boolean {
     try {
       mkdirSync(this.#directory, { recursive: true, mode: 0o700 });
@@ -87,7 +90,7 @@ export class FetchCache {
     }
   }
 
-  /** One whose file somebody removed is none. */
+  /** Looks up an entry, and drops it if its file was deleted externally. */
   #find(key: string): Entry | undefined {
     const entry = this.#entries.get(key);
     if (entry?.state !== 'filled' || existsSync(entry.path)) return entry;
@@ -127,7 +130,7 @@ export class FetchCache {
     };
   }
 
-  /** Drops what no task is just using: the disk is full. */
+  /** Evicts all unused entries to free disk space. */
   makeRoom(): void {
     for (const entry of this.#unused()) this.#drop(entry);
   }
@@ -136,7 +139,7 @@ export class FetchCache {
     return [...this.#entries.values()].filter(({ state, users }) => state === 'filled' && users === 0);
   }
 
-  /** Drops nothing unless that makes enough room. */
+  /** Reserves space for an entry. Other entries are evicted only if that frees enough. */
   #reserve(entry: Entry, bytes: number): boolean {
     const unused = this.#unused();
     const free = this.#maxBytes - this.#usedBytes;
@@ -155,7 +158,7 @@ export class FetchCache {
       const { bavail, blocks, bsize } = statfsSync(this.#directory);
       return bavail * bsize - bytes < blocks * bsize * KEPT_FREE;
     } catch {
-      // Somebody removed it.
+      // The directory was deleted externally.
       return true;
     }
   }
@@ -168,7 +171,7 @@ export class FetchCache {
     try {
       rmSync(entry.path, { force: true });
     } catch {
-      // The next agent tries again.
+      // The file is deleted at the next agent start.
     }
   }
 }

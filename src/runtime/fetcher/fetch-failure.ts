@@ -1,4 +1,4 @@
-/** Why a file could not be had, in words that follow its URI. */
+/** The error for a file that cannot be fetched. Callers prefix its message with the URI. */
 export class FetchFailure extends Error {
   override readonly name = 'FetchFailure';
 

@@ -1,6 +1,6 @@
 /**
- * Fetches the files of one task, one after the other; the first that fails ends it. Runs in a process of its own (fetch-worker.ts). What is
- * opened outside of the sandbox with the agent's rights, places of the cache, is opened at the beginning; then only the user's rights are left.
+ * Fetches the files of one task sequentially in the worker process (fetch-worker.ts), and stops at the first failure.
+ * Cache files are opened first with the agent's privileges, which are then dropped to the task's user.
  */
 import { createHash } from 'node:crypto';
 import { closeSync, constants, fchmodSync, fstatSync, openSync } from 'node:fs';
@@ -22,21 +22,21 @@ type JobItem = FetchJob['items'][number];
 
 export interface FetchSurroundings {
   onProgress(progress: FetchProgress): void;
-  /** Whether the cache has room for a file. */
+  /** Reserves cache space for a file. Resolves to false if there is none. */
   mayCache(path: string, bytes: number): Promise<boolean>;
   onCached(path: string, mode: number | undefined): void;
-  /** Whether the disk, which is full, has more room now. */
+  /** Tries to free disk space. Resolves to true if it freed any. */
   makeRoom(): Promise<boolean>;
-  /** Something that the operator may want to know. */
+  /** Reports a warning for the agent's log. */
   onNote(text: string): void;
 }
 
-/** A file of the cache, opened for one item: programs that unpack it move its position. */
+/** A cache file, opened separately for each item because unpackers move its offset. */
 interface Place {
   readonly descriptor: number;
   /** The same for all items that share the file. */
   readonly entry: { isFilled: boolean; mode: number | undefined };
-  /** Whoever has it puts the file there. */
+  /** Whether this item must fill the cache file. */
   readonly isOurs: boolean;
 }
 
@@ -71,7 +71,7 @@ export async function runFetchJob(job: FetchJob, surroundings: FetchSurroundings
   for (const { descriptor } of places.values()) closeSync(descriptor);
 }
 
-/** A full disk may hold what nobody needs any more: then it is tried once again, without a part in filling the cache. */
+/** Fetches an item. If the disk is full, frees space and retries once without filling the cache. */
 async function fetchWithRoom(item: JobItem, context: ItemContext): Promise<void> {
   try {
     await new ItemFetch(item, context).run();
@@ -98,7 +98,10 @@ function openPlaces(items: readonly JobItem[]): ReadonlyMap<JobItem, Place> {
   return places;
 }
 
-/** undefined where that fails, as when somebody emptied the cache: the file comes directly then. */
+/**
+ * Opens a cache file. Returns undefined on failure, such as after an external cleanup; the item then bypasses the
+ * cache.
+ */
 function openPlace(path: string, isNew: boolean): number | undefined {
   const { O_CREAT, O_EXCL, O_NOFOLLOW, O_RDONLY, O_WRONLY } = constants;
   const flags = isNew ? O_WRONLY | O_CREAT | O_EXCL : O_RDONLY;
@@ -109,7 +112,7 @@ function openPlace(path: string, isNew: boolean): number | undefined {
   }
 }
 
-/** For good: there is no way back. */
+/** Permanently drops privileges to `user`. */
 function becomeUser(user: FetchJob['user']): void {
   if (user === undefined || process.getuid?.() !== 0) return;
   process.setgroups?.([...user.groups]);
@@ -152,7 +155,10 @@ class ItemFetch {
     else await this.#finish(await this.#save(bytesOf(descriptor)), true);
   }
 
-  /** What the cache has, the sandbox need not have as an archive, too, unless the task may look for it. */
+  /**
+   * Sets the file's mode and unpacks it. A cached archive is removed from the sandbox unless the task may expect it
+   * there.
+   */
   async #finish(file: OpenFile, isCached: boolean): Promise<void> {
     const { isArchiveWanted, path, treatment } = this.#item;
     const { tree } = this.#context;
@@ -186,7 +192,7 @@ class ItemFetch {
     }
   }
 
-  /** One that the task may unpack itself stays packed where this machine lacks the program. */
+  /** Unpacks an archive. A missing decompressor is only a warning if the task may unpack the archive itself. */
   async #unpack(file: OpenFile): Promise<void> {
     const { surroundings, tree } = this.#context;
     const { isArchiveWanted, uri } = this.#item;
@@ -238,7 +244,7 @@ class ItemFetch {
         size += chunk.length;
       }
     } catch (error) {
-      // Open, it would keep its room on the disk from the next try.
+      // An open descriptor would hold on to disk space that the retry needs.
       closeSync(descriptor);
       throw error;
     }
@@ -254,7 +260,7 @@ class ItemFetch {
     if (found !== sha256) throw new FetchFailure(`its sha256 is ${found}, not ${sha256}`);
   }
 
-  /** False: the cache has no room for it. */
+  /** Copies a file into the cache. Returns false if it does not fit or the copy fails. */
   async #keep({ descriptor, size }: OpenFile, place: Place): Promise<boolean> {
     const { surroundings } = this.#context;
     const path = this.#item.cache?.path ?? '';

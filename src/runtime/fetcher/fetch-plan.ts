@@ -1,6 +1,6 @@
 /**
- * What a task's URIs ask for: where each file comes from, what it is called in the sandbox and what is done with it there. The rules are
- * those of Mesos (docs/protocol.md#fetching-files); beyond them, `#sha256=...` at the end of a URI is the sum that the file must have. Pure.
+ * Plans the source, sandbox path and post-processing of each URI by the rules of Mesos
+ * (docs/protocol.md#fetching-files). As an extension, a `#sha256=...` suffix gives the expected checksum. Pure.
  */
 import { posix } from 'node:path';
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
@@ -8,31 +8,37 @@ import type * as mesos from '../../wire/gen/mesos.js';
 
 export type FetchSource =
   | { readonly kind: 'http'; readonly url: string }
-  /** A path of this machine. */
+  /** A file on the agent's host. */
   | { readonly kind: 'file'; readonly path: string }
-  /** A line for the shell that writes the file to its output. */
+  /** A shell command that writes the file to stdout. */
   | { readonly kind: 'command'; readonly command: string };
 
-/** `unpack`: an archive, into the sandbox itself. `gunzip`: one file, to its name without `.gz`. */
+/**
+ * How a fetched file is processed. `unpack` extracts an archive into the sandbox root; `gunzip` decompresses a file to
+ * its name without `.gz`.
+ */
 export type FetchTreatment = 'keep' | 'executable' | 'unpack' | 'gunzip';
 
 export interface FetchItem {
-  /** Without its checksum. */
+  /** The URI without its checksum suffix. */
   readonly uri: string;
   readonly source: FetchSource;
-  /** In the sandbox. */
+  /** The destination, relative to the sandbox. */
   readonly path: string;
   readonly treatment: FetchTreatment;
-  /** Of an archive that Mesos leaves alone for its name: the task may want to unpack it itself. */
+  /**
+   * Whether the archive must stay in the sandbox. Mesos does not extract this file extension, so the task may do so
+   * itself.
+   */
   readonly isArchiveWanted?: boolean | undefined;
   readonly sha256?: string | undefined;
   readonly isCached: boolean;
 }
 
 export interface FetchRules {
-  /** What relative paths begin at. */
+  /** The base directory of relative paths. */
   readonly frameworksHome?: string | undefined;
-  /** By scheme, in small letters. */
+  /** Fetch commands by lowercase URI scheme. */
   readonly commands: Readonly<Record<string, string>>;
 }
 
@@ -44,7 +50,7 @@ const SCHEME_AND_HOST = /^[a-z][a-z0-9+.-]*:\/\/[^/]*/i;
 /** curl reads the URL from its input, so that a password does not appear in the process list. */
 const FTP_COMMAND = `printf 'url = %s\\n' "$URI" | curl --disable --silent --show-error --fail --globoff --config -`;
 
-/** In their order; the same wish twice is one. */
+/** Returns the items to fetch, in order and without duplicates. */
 export function planFetch(uris: readonly mesos.CommandInfo_URI[], rules: FetchRules): readonly FetchItem[] | Rejection {
   const items = new Map<string, FetchItem>();
   for (const uri of uris) {
@@ -69,12 +75,12 @@ function planItem(info: mesos.CommandInfo_URI, rules: FetchRules): FetchItem | R
   return { uri, source, path, treatment, isArchiveWanted, sha256, isCached: info.cache === true };
 }
 
-/** For people: without the name and the password that may stand before the host. */
+/** Removes the user name and password from a URI, for display. */
 export function describeUri(uri: string): string {
   return uri.replace(/^(\s*[a-z][a-z0-9+.-]*:\/\/)[^/?#]*@/i, '$1');
 }
 
-/** A command of the operator comes first: it may know a proxy or credentials that we do not. */
+/** Selects the source. A configured command takes precedence, because it may use its own proxy or credentials. */
 function sourceOf(uri: string, { commands, frameworksHome }: FetchRules): FetchSource | Rejection {
   const scheme = SCHEME.exec(uri)?.[1]?.toLowerCase();
   if (scheme === undefined) return fileOf(uri, frameworksHome);
@@ -103,7 +109,7 @@ function fileOf(path: string, home: string | undefined): FetchSource | Rejection
   return { kind: 'file', path: `${home}/${path}` };
 }
 
-/** What follows the last slash, a query included. */
+/** Returns the destination: `outputFile`, or everything after the URI's last slash, including the query. */
 function pathOf(uri: string, outputFile: string | undefined): string | Rejection {
   const path = posix.normalize(outputFile ?? uri.replace(SCHEME_AND_HOST, '').split('/').at(-1) ?? '');
   const isPlain = !path.startsWith('/') && !path.includes('\0') && !path.split('/').includes('..');

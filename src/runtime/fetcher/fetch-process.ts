@@ -1,6 +1,6 @@
 /**
- * One run of fetch-worker.ts, as the agent sees it: started within the limits of its task, listened to, and ended at once when nobody
- * wants it any more. Invariant: when it is told to be over, nothing of it is left that could write.
+ * Runs fetch-worker.ts under the task's resource limits, handles its reports and kills it on cancellation. Invariant:
+ * when the run settles, none of its processes can still write.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { MesoError, messageOf } from '../../base/error.js';
@@ -8,28 +8,28 @@ import type { Confinement } from '../containerizer.js';
 import { type ChildProcess, killGroup, lastWordsOf, startWorkerProcess } from '../process/start-process.js';
 import type { FetchJob, FetchOrder, FetchProgress, FetchReport } from './messages.js';
 
-/** It reports twice a second, but for the time that a single call of the system takes. */
+/** Timeout for a silent worker. It reports twice a second unless a system call blocks. */
 const SILENCE_MS = 120_000;
-/** After that a process that the kernel cannot kill is waited for no more. */
+/** How long to wait for a killed worker that the kernel cannot terminate. */
 const DEATH_DEADLINE_MS = 5_000;
-/** Of what it says about itself; its task's user may have had a hand in it. */
+/** Limit on the worker's stderr in error messages. The task's user may control that text. */
 const MAX_COMPLAINT_CHARS = 500;
-/** What of the agent's environment concerns whoever fetches. */
+/** The agent's environment variables that the worker inherits. */
 const PASSED_ON =
   /^(PATH|LANG|LC_.*|TZ|JAVA_HOME|HADOOP_.*|(https?|ftp|no|all)_proxy|SSL_CERT_(FILE|DIR)|NODE_EXTRA_CA_CERTS)$/i;
 
 export interface FetchListener {
-  /** Called before it does anything. */
+  /** Applies the task's resource limits before the worker receives its job. */
   confine(pid: number): Promise<Confinement | undefined>;
   onProgress(progress: FetchProgress): void;
   mayCache(path: string, bytes: number): boolean;
-  /** Whether there is more room on the disk now. Never rejects. */
+  /** Tries to free disk space. Resolves to true if it freed any; never rejects. */
   makeRoom(): Promise<boolean>;
   onCached(path: string, mode: number | undefined): void;
   onNote(text: string): void;
 }
 
-/** Resolves when all files are there; rejects with LAUNCH_FAILED, soon after `signal` is aborted, too. */
+/** Resolves when all files are fetched. Rejects with LAUNCH_FAILED on failure or soon after `signal` aborts. */
 export async function runFetchProcess(job: FetchJob, listener: FetchListener, signal: AbortSignal): Promise<void> {
   signal.throwIfAborted();
   const child = startWorkerProcess(import.meta.url, 'fetch-worker', {
@@ -56,8 +56,8 @@ export async function runFetchProcess(job: FetchJob, listener: FetchListener, si
 }
 
 /**
- * Until it waits for its job (undefined), or with why it does not. The memory that Node takes before that does not count as the task's, who
- * may have little more.
+ * Resolves to undefined when the worker is ready, or to a failure message. Limits are applied afterwards, so that
+ * Node's startup memory is not charged to a small task.
  */
 function untilReady(child: ChildProcess, ended: Promise<string>, signal: AbortSignal): Promise<string | undefined> {
   return new Promise((resolve) => {
@@ -68,7 +68,7 @@ function untilReady(child: ChildProcess, ended: Promise<string>, signal: AbortSi
   });
 }
 
-/** Never rejects. */
+/** Resolves to a failure message when the worker exits. Never rejects. */
 function endOf(child: ChildProcess): Promise<string> {
   const complaint = lastWordsOf(child, MAX_COMPLAINT_CHARS);
   return new Promise((resolve) => {
@@ -85,7 +85,7 @@ interface Conversation {
   readonly signal: AbortSignal;
 }
 
-/** Until all is done (undefined), or with why it is not. Nothing is heard of it afterwards. */
+/** Sends the job and handles reports until it finishes. Resolves to undefined on success, or to a failure message. */
 function converse(
   child: ChildProcess,
   ended: Promise<string>,
@@ -120,7 +120,7 @@ function converse(
 }
 
 function tell(child: ChildProcess, order: FetchOrder): void {
-  // One that cannot be told has ended, and its end is told by itself.
+  // A failed send means that the worker has exited, which is reported separately.
   child.send(order, () => undefined);
 }
 

@@ -1,4 +1,4 @@
-/** The bytes of one file, wherever it is: a server, this machine, or what a command of the operator writes. */
+/** Streams a file from an HTTP server, the local file system or the output of a configured command. */
 import { closeSync, constants, fstatSync, openSync, read } from 'node:fs';
 import { promisify } from 'node:util';
 import type { Bytes } from '../archive/byte-reader.js';
@@ -30,8 +30,8 @@ export function openSource({ source, uri }: Pick<FetchItem, 'source' | 'uri'>, o
 }
 
 /**
- * A part of an open file, without moving the descriptor's own position. Not a ReadStream: that one closes the descriptor when its reader
- * has enough.
+ * Streams a range of an open file without moving its offset. A ReadStream would close the descriptor when its reader
+ * stops.
  */
 export async function* bytesOf(descriptor: number, start = 0, end = Number.POSITIVE_INFINITY): AsyncGenerator<Buffer> {
   for (let position = start; position < end; ) {
@@ -57,7 +57,7 @@ async function* readLocalFile(path: string, { onMode, onSize }: SourceOptions): 
   }
 }
 
-/** Without waiting for whoever should write into a pipe. */
+/** Opens a file with O_NONBLOCK, so that a FIFO cannot block the call. */
 function openLocalFile(path: string): number {
   try {
     return openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
@@ -66,17 +66,17 @@ function openLocalFile(path: string): number {
   }
 }
 
-/** It finds the URI in its environment, so that no shell ever reads it as a part of the line. */
+/** Streams a command's stdout. The URI is passed in the environment to prevent shell injection. */
 async function* runCommand(command: string, uri: string, signal: AbortSignal): AsyncGenerator<Buffer> {
   const environment = { ...(process.env as Record<string, string>), URI: uri };
   const child = startProcess('/bin/sh', ['-c', command], { stdio: ['ignore', 'pipe', 'pipe'], environment });
   const ended = new Promise<string | undefined>((resolve) => {
     child.once('error', (error) => resolve(reasonOf(error)));
-    // What it leaves running may keep its stderr open.
+    // Background processes of the command may keep stderr open.
     child.once('exit', (status) => status === 0 && resolve(undefined));
     child.once('close', (status, by) => resolve(`ended with ${by ?? `status ${status}`}`));
   });
-  // Others of its pipeline may live on and keep its output open: they end with this process.
+  // Other processes of the pipeline may keep the output open. They are killed with this worker.
   const onAbort = () => {
     child.kill('SIGKILL');
     child.stdout?.destroy(signal.reason as Error);

@@ -1,6 +1,6 @@
 /**
- * The process that fetches the files of one task, with the rights of its user: nothing that a server or an archive sends is read by the
- * agent itself. Ends when its work is done, and at once when its agent does.
+ * The worker process that fetches one task's files as the task's user, so that the agent never parses untrusted
+ * downloads or archives. It terminates after its job, or at once when the agent exits.
  */
 import { messageOf } from '../../base/error.js';
 import { killGroup } from '../process/start-process.js';

@@ -1,8 +1,8 @@
 /**
- * Brings the files that tasks ask for into their sandboxes, before the tasks run: plans, shares the cache out, runs a process for each task,
- * a bounded number at a time. See DESIGN.md.
+ * Fetches the URIs of tasks into their sandboxes before launch. It plans the fetch, leases cache entries and runs one
+ * worker process per task, with limited concurrency. See DESIGN.md.
  *
- * Invariant: a fetch that fails or is given up leaves nothing in the sandbox and holds nothing of the cache.
+ * Invariant: a failed or cancelled fetch leaves no files in the sandbox and holds no cache lease.
  */
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
@@ -17,7 +17,7 @@ import { type FetchItem, type FetchRules, planFetch } from './fetch-plan.js';
 import { runFetchProcess } from './fetch-process.js';
 import type { CachePlace, FetchJob, FetchProgress } from './messages.js';
 
-/** Many, as a slow server holds some of them for long; each has 10 MB of its own. */
+/** Maximum number of concurrent workers, at 10 MB each. It is high because a slow server ties some of them up. */
 const MAX_PROCESSES = 32;
 
 export interface FetcherOptions extends FetchRules {
@@ -31,9 +31,9 @@ export interface FetchRequest {
   readonly uris: readonly mesos.CommandInfo_URI[];
   readonly sandboxDir: string;
   readonly user: FetchJob['user'];
-  /** Gives the process that fetches the limits of the container to come. */
+  /** Applies the future container's resource limits to the worker process. */
   confine(pid: number): Promise<Confinement | undefined>;
-  /** Deletes what else nobody needs; the disk is full. */
+  /** Frees disk space outside the fetcher cache. Called when the disk is full. */
   makeRoom?(): Promise<void>;
 }
 
@@ -66,22 +66,22 @@ export class Fetcher {
     };
   }
 
-  /** Those that an earlier agent process kept; nobody knows what became of them. */
+  /** Deletes cache files from before an agent restart, whose state is unknown. */
   forgetFiles(): void {
     this.#options.cache.clear();
   }
 
-  /** Gives back what the disk has too little of. */
+  /** Evicts unused cache entries to free disk space. */
   makeRoom(): void {
     this.#options.cache.makeRoom();
   }
 
-  /** How far the files of a container are; undefined: nothing is being fetched for it. */
+  /** Returns a container's fetch progress, or undefined if no fetch is running. */
   progressOf(containerId: string): FetchProgress | undefined {
     return this.#progress.get(containerId);
   }
 
-  /** A task without files counts as one that has them all, as in Mesos. */
+  /** Records a successful fetch for a task without URIs, as Mesos does. */
   countNothing(): void {
     this.#succeeded += 1;
   }
@@ -143,7 +143,7 @@ export class Fetcher {
     }
   }
 
-  /** By key, and taken in the order of these: two tasks that wait for each other's files would wait for ever. */
+  /** Acquires cache leases in key order, to avoid a deadlock between two tasks. */
   async #lease(
     items: readonly FetchItem[],
     { user }: FetchRequest,
@@ -159,7 +159,7 @@ export class Fetcher {
   }
 }
 
-/** With its checksum: behind the same URI there may be another file by now. */
+/** Returns the cache key. It includes the checksum, because the content of a URI can change. */
 function keyOf({ sha256 = '', uri }: FetchItem, user: FetchJob['user']): string {
   return `${user?.uid}@${uri}#${sha256}`;
 }

@@ -1,6 +1,6 @@
 /**
- * The bytes behind a URL, once each: a connection that is lost is taken up again where it broke off, as long as the file is still the same:
- * the server says so, or all of it comes again and is compared. Deadlines are the caller's, who aborts `signal`.
+ * Downloads a URL and resumes after a lost connection if the file is unchanged. That is verified by the server's
+ * validator, or by downloading again and comparing hashes. The caller enforces timeouts through `signal`.
  */
 import { createHash, type Hash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
@@ -15,7 +15,7 @@ const MAX_REDIRECTS = 10;
 const MAX_RESUMPTIONS = 10;
 const FIRST_PAUSE_MS = 200;
 const LONGEST_PAUSE_MS = 5_000;
-/** Who answers so may do better in a moment. */
+/** Statuses that indicate a transient failure. */
 const PASSING_STATUSES: readonly (number | undefined)[] = [502, 503, 504];
 const CHANGED = 'the file was changed while it was fetched';
 
@@ -44,9 +44,9 @@ class RemoteFile {
   readonly #options: DownloadOptions;
   #received = 0;
   #size: number | undefined;
-  /** Changes with the file: its ETag, or when it was last changed. */
+  /** The validator for If-Range: the strong ETag or Last-Modified. */
   #version: string | undefined;
-  /** Of all that has come, where the server tells no version. */
+  /** Hash of the received bytes, used if the server sends no validator. */
   #sum: Hash | undefined;
 
   constructor(url: string, options: DownloadOptions) {
@@ -63,7 +63,7 @@ class RemoteFile {
     return `${reasonOf(error)} after ${this.#received} of ${this.#size ?? 'unknown'} bytes`;
   }
 
-  /** What has not come yet. */
+  /** Requests and streams the remaining bytes. */
   async *rest(): AsyncGenerator<Buffer> {
     const response = await this.#open();
     try {
@@ -78,7 +78,7 @@ class RemoteFile {
     }
   }
 
-  /** What was lost was only the word that there is no more. */
+  /** Whether the response shows that all bytes had arrived before the connection was lost. */
   #isComplete({ headers, statusCode }: IncomingMessage): boolean {
     return this.hasBegun && statusCode === 416 && headers['content-range'] === `bytes */${this.#received}`;
   }
@@ -117,7 +117,7 @@ class RemoteFile {
     });
   }
 
-  /** How many of the bytes that come are known: a server may send all of the file again. */
+  /** Validates a response and returns how many leading bytes to skip, since a server may resend the whole file. */
   #begin(response: IncomingMessage): number {
     const { headers, statusCode, statusMessage } = response;
     const version = headers.etag?.startsWith('W/') === false ? headers.etag : headers['last-modified'];
@@ -140,7 +140,7 @@ class RemoteFile {
   }
 }
 
-/** What follows the first `known` bytes, which must have `sum` where there is one. */
+/** Skips the first `known` bytes and verifies them against `sum`, if given. */
 async function* withoutKnown(
   source: AsyncIterable<Buffer>,
   known: number,
@@ -159,7 +159,7 @@ async function* withoutKnown(
   if (missing > 0) throw new FetchFailure(CHANGED);
 }
 
-/** undefined: it is the answer. Never anything but http and https. */
+/** Returns the redirect target, or undefined for a final response. Only http and https are allowed. */
 function redirectOf({ headers, statusCode = 0 }: IncomingMessage, from: URL): URL | undefined {
   if (![301, 302, 303, 307, 308].includes(statusCode) || headers.location === undefined) return undefined;
   const url = URL.canParse(headers.location, from.href) ? new URL(headers.location, from) : undefined;
@@ -170,7 +170,7 @@ function redirectOf({ headers, statusCode = 0 }: IncomingMessage, from: URL): UR
   );
 }
 
-/** A server that was given a name and a password gets them again, nobody else does. */
+/** Copies the URL's credentials to the target of a same-origin redirect. */
 function asSame({ password, username }: URL, next: URL): URL {
   return next.username === '' ? Object.assign(next, { username, password }) : next;
 }

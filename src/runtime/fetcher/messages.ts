@@ -1,15 +1,15 @@
-/** What an agent and the process that fetches for one task say to each other. */
+/** IPC messages between the agent and a fetch worker. */
 import type { FetchItem } from './fetch-plan.js';
 
 export interface FetchJob {
   readonly items: readonly (FetchItem & { readonly cache?: CachePlace | undefined })[];
   readonly sandboxDir: string;
-  /** Whom the files belong to, and who reads and writes them; undefined: as the agent. */
+  /** The user that runs the fetch and owns the files. Defaults to the agent's user. */
   readonly user: { readonly uid: number; readonly gid: number; readonly groups: readonly number[] } | undefined;
   readonly stallTimeoutMs: number;
 }
 
-/** A file of the cache: to be taken from there, or to be put there. */
+/** A cache file for the worker to read or fill. */
 export interface CachePlace {
   readonly path: string;
   readonly isFilled: boolean;
@@ -19,30 +19,30 @@ export interface CachePlace {
 
 export type FetchOrder =
   | { readonly kind: 'fetch'; readonly job: FetchJob }
-  /** To `may-cache` and `no-room`. */
+  /** The reply to `may-cache` or `no-room`. */
   | { readonly kind: 'answer'; readonly isYes: boolean };
 
 export type FetchReport =
-  /** The first: it waits for its job. */
+  /** The worker has started and waits for its job. */
   | { readonly kind: 'ready' }
-  /** Sent again and again, also where nothing moves. */
+  /** Sent periodically, even without progress. */
   | { readonly kind: 'progress'; readonly progress: FetchProgress }
-  /** The file is there; is there room for it in the cache? */
+  /** Requests cache space for a fetched file. */
   | { readonly kind: 'may-cache'; readonly path: string; readonly bytes: number }
   | { readonly kind: 'cached'; readonly path: string; readonly mode?: number | undefined }
-  /** The disk is full; could room be made? */
+  /** Asks the agent to free disk space. */
   | { readonly kind: 'no-room' }
-  /** For the log of the agent. */
+  /** A warning for the agent's log. */
   | { readonly kind: 'note'; readonly text: string }
   | { readonly kind: 'done' }
   | { readonly kind: 'failed'; readonly message: string };
 
 export interface FetchProgress {
   readonly uri: string;
-  /** Files that are there already, and how many there will be. */
+  /** Number of completed files, out of `count`. */
   readonly done: number;
   readonly count: number;
   readonly bytes: number;
-  /** Where the source tells it. */
+  /** Size of the current file, if the source reports it. */
   readonly totalBytes?: number | undefined;
 }

@@ -1,16 +1,16 @@
 /**
- * Memory of a process through which files pass. V8 hardly counts buffers when it decides whether to collect, and lets a hundred MB of them lie;
- * a small task has 32 MB. So it is told, each time that some have passed.
+ * Triggers garbage collection while files are streamed. V8 largely ignores buffers when scheduling it and lets 100 MB
+ * accumulate, but a small task has only 32 MB.
  */
 const MOST_BYTES = 4 << 20;
 
 let passed = 0;
 
-/** So many bytes are in no buffer that anybody needs. */
+/** Records bytes whose buffers are no longer needed, and collects garbage at the threshold. */
 export function onPassed(bytes: number): void {
   passed += bytes;
   if (passed < MOST_BYTES) return;
   passed = 0;
-  // There with --expose-gc only, which fetch-process.ts gives.
+  // `gc` requires --expose-gc, which fetch-process.ts passes.
   globalThis.gc?.({ type: 'minor' });
 }

@@ -31,16 +31,16 @@ import { onPassed } from './passing-bytes.js';
 
 const SANDBOX = 'sandbox';
 const { O_CREAT, O_EXCL, O_NOFOLLOW, O_RDWR } = constants;
-/** What every file system can write down. */
+/** The latest modification time that every file system can store. */
 const LATEST_SECS = 2 ** 31 - 1;
 
 export class SandboxTree {
   readonly #written: DirectoryStack;
-  /** Where the files are that get second names. */
+  /** A second stack, for resolving the sources of hard links. */
   readonly #named: DirectoryStack;
   readonly #reserve: DiskReserve;
 
-  /** `directory` must lie where only the agent can write. */
+  /** `directory` must be in a location that only the agent can write to. */
   constructor(directory: string) {
     this.#written = new DirectoryStack(directory);
     this.#named = new DirectoryStack(directory);
@@ -52,7 +52,7 @@ export class SandboxTree {
     return this.#make(path, (place) => openSync(place, O_CREAT | O_EXCL | O_NOFOLLOW | O_RDWR, mode));
   }
 
-  /** Appends at `position`, so that the descriptor's own position stays at the beginning for whoever reads it. */
+  /** Writes at `position`, leaving the descriptor's offset at the start for later readers. */
   write(descriptor: number, data: Uint8Array, position: number): void {
     this.#reserve.spend(data.length, 0);
     try {
@@ -63,7 +63,7 @@ export class SandboxTree {
     }
   }
 
-  /** Its owner can always enter it. */
+  /** Creates a directory, which is always accessible to its owner. */
   makeDirectory(path: string, mode: number): void {
     const components = componentsIn(SANDBOX, path);
     if (components.length === 0) return;
@@ -90,7 +90,7 @@ export class SandboxTree {
     this.#make(path, (place) => symlinkSync(bytesOfPath(target), place));
   }
 
-  /** A second name of a file in the sandbox. */
+  /** Creates a hard link to a file in the sandbox. */
   makeSecondName(path: string, existing: string): void {
     const source = this.#locate(existing, this.#named);
     if (!isSameFile(source, this.#locate(path))) this.#make(path, (place) => linkSync(source, place));
@@ -131,13 +131,13 @@ export class SandboxTree {
   }
 }
 
-/** All of it; the descriptor's own position stays. */
+/** Writes all of `data` at `position` without moving the descriptor's offset. */
 export function writeAt(descriptor: number, data: Uint8Array, position: number): void {
   for (let done = 0; done < data.length; )
     done += writeSync(descriptor, data, done, data.length - done, position + done);
 }
 
-/** When a file was changed, as its archive says. */
+/** Sets a file's modification time, clamped to the supported range. */
 export function setModified(descriptor: number, secs: number): void {
   const possible = Math.min(Math.max(0, secs), LATEST_SECS);
   futimesSync(descriptor, possible, possible);

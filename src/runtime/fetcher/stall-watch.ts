@@ -1,4 +1,4 @@
-/** Ends what hardly moves: less than a byte a second for as long as `--fetcher-stall-timeout`, as in Mesos. */
+/** Aborts a download that averages less than one byte per second over `--fetcher-stall-timeout`, as Mesos does. */
 import { formatSpan } from '../../base/text/format.js';
 import { timerDelay } from '../../base/timer-delay.js';
 import { FetchFailure } from './fetch-failure.js';

@@ -1,12 +1,12 @@
 /**
- * Whose certificates a server may show: those that this machine trusts, as for its other programs, and only without such a list those of
- * Node's own. Read when first needed: it takes longer than many a download.
+ * Loads the host's CA certificates, or Node's if the host has none. Loading is lazy, because it takes longer than many
+ * downloads.
  */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { rootCertificates, type UrlTls } from '../../net/dial.js';
 
-/** Where Linux systems keep them. */
+/** CA bundle paths of common Linux distributions. */
 const BUNDLES = ['/etc/ssl/certs/ca-certificates.crt', '/etc/pki/tls/certs/ca-bundle.crt', '/etc/ssl/ca-bundle.pem'];
 
 let cached: UrlTls | undefined;

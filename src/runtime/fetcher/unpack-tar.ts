@@ -1,4 +1,4 @@
-/** Unpacks a tar archive as it comes. Devices are refused. */
+/** Extracts a tar stream. Device entries are rejected. */
 import { closeSync, ftruncateSync } from 'node:fs';
 import type { Bytes } from '../archive/byte-reader.js';
 import { type TarEntry, TarReader } from '../archive/tar-reader.js';

@@ -1,4 +1,4 @@
-/** Unpacks a zip archive from an open file. An entry that is longer than it says ends there. */
+/** Extracts a zip archive from an open file. No entry is extracted beyond its declared size. */
 import { closeSync } from 'node:fs';
 import { pipeline } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -21,7 +21,10 @@ const LZMA_METHOD = 14;
 const LZMA_HEADER_BYTES = 9;
 const MAX_LINK_BYTES = 4096;
 const SMALL_BYTES = 1 << 20;
-/** Small files wait for nothing: so many at once, then the process hears whether its agent still lives. */
+/**
+ * Entries to extract between yields to the event loop. Small files never yield, and the worker must notice if the agent
+ * exits.
+ */
 const ENTRIES_IN_A_TURN = 64;
 
 export async function unpackZip(file: number, fileSize: number, tree: SandboxTree): Promise<void> {
@@ -59,7 +62,7 @@ async function readLinkTarget(file: number, fileSize: number, entry: ZipEntry): 
   return textOfName(Buffer.concat(pieces));
 }
 
-/** Checked: of the size and with the sum that the directory gives. */
+/** Streams an entry's content and verifies its size and CRC against the central directory. */
 async function* contentOf(file: number, fileSize: number, entry: ZipEntry): AsyncGenerator<Buffer> {
   let size = 0;
   let crc = 0;
@@ -89,7 +92,7 @@ function inflated(file: number, fileSize: number, entry: ZipEntry): Bytes {
     throw new FetchFailure(
       `${JSON.stringify(entry.path)} uses the unsupported zip compression method ${entry.method}: pack it with deflate`,
     );
-  // Its failure comes out of the stream itself.
+  // Pipeline errors surface through the returned stream.
   return pipeline(packed, createInflateRaw(), () => undefined);
 }
 
@@ -101,7 +104,7 @@ async function* asLzmaFile(file: number, start: number, entry: ZipEntry): AsyncG
   yield* bytesOf(file, start + LZMA_HEADER_BYTES, start + entry.packedSize);
 }
 
-/** A stream for each of thousands of small files would cost more than they do. */
+/** Inflates a small entry synchronously, because a stream would cost more than the data. */
 async function* inflateSmall(packed: Buffer, entry: ZipEntry): AsyncGenerator<Buffer> {
   try {
     yield inflateRawSync(packed, { maxOutputLength: entry.size + 1 });

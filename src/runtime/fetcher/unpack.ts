@@ -1,4 +1,4 @@
-/** Archives and packed files, told apart by their first bytes: names lie. */
+/** Unpacks archives and compressed files. The format is detected from the content, because names are unreliable. */
 import { readSync } from 'node:fs';
 import type { Bytes } from '../archive/byte-reader.js';
 import { type Packing, packingOf, unpacked } from '../archive/packing.js';
@@ -18,14 +18,14 @@ export interface OpenFile {
 
 const ZIP: readonly string[] = ['504b0304', '504b0506'];
 
-/** Into the sandbox itself. Throws MissingProgram if a decompressor is not installed. */
+/** Extracts an archive into the sandbox root. Throws MissingProgram if a decompressor is not installed. */
 export async function unpackArchive(file: OpenFile, tree: SandboxTree): Promise<void> {
   const format = formatOf(file);
   if (format === 'zip') await unpackZip(file.descriptor, file.size, tree);
   else await unpackTar(unpacked(bytesOf(file.descriptor), format), tree);
 }
 
-/** One file that gzip packed. */
+/** Streams the decompressed content of a gzip file. */
 export function gunzipped(file: OpenFile): Bytes {
   if (formatOf(file) !== 'gzip') throw new FetchFailure('it is not packed with gzip');
   return unpacked(bytesOf(file.descriptor), 'gzip');

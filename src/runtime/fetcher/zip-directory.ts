@@ -1,6 +1,6 @@
 /**
- * The directory at the end of a zip archive (APPNOTE 4.3), with 64-bit sizes where it has them. Every number is held against the size of the
- * file before anything is read by it.
+ * Reads the central directory of a zip archive (APPNOTE 4.3), including ZIP64. Offsets and sizes are checked against
+ * the file size before use.
  */
 import { isUtf8 } from 'node:buffer';
 import { constants, readSync } from 'node:fs';
@@ -18,9 +18,9 @@ export interface ZipEntry {
   readonly crc: number;
   readonly packedSize: number;
   readonly size: number;
-  /** Of the entry's own header, before its data. */
+  /** Offset of the entry's local header. */
   readonly offset: number;
-  /** As in stat(2); 0 where the archive comes from a system without. */
+  /** The stat(2) mode, or 0 if the archive was not created on Unix. */
   readonly mode: number;
   readonly mtimeSecs: number;
 }
@@ -71,7 +71,7 @@ export function* readZipDirectory(file: number, fileSize: number): Generator<Zip
     const length = ENTRY_BYTES + [28, 30, 32].reduce((sum, field) => sum + directory.readUInt16LE(at + field), 0);
     if (at + length > directory.length) throw new FetchFailure(DAMAGED);
     const entry = parseEntry(directory.subarray(at, at + length));
-    // Small archives that become huge let many entries share their data.
+    // Zip bombs let many entries share the same data.
     packedTotal += entry.packedSize;
     if (packedTotal > fileSize) throw new FetchFailure(DAMAGED);
     yield { ...entry, offset: prefixBytes + entry.offset };
@@ -148,7 +148,7 @@ function parseEntry(data: Buffer): ZipEntry {
     const value = data.readUInt32LE(field);
     return value === IN_64 ? next64() : value;
   };
-  // In this order they stand among the 64-bit sizes.
+  // The ZIP64 extra field stores the values in this order.
   const size = sizeAt(24);
   const packedSize = sizeAt(20);
   const offset = sizeAt(42);
@@ -179,20 +179,20 @@ function unicodeNameOf(name: Buffer, field: Buffer): Buffer | undefined {
   return field.length > 5 && field[0] === 1 && field.readUInt32LE(1) === crc32(name) ? field.subarray(5) : undefined;
 }
 
-/** Names are UTF-8, whether they say so or not, or in the letters of MS-DOS. */
+/** Decodes a name as UTF-8 if it is valid, regardless of its flag, and otherwise as code page 437. */
 function textOf(name: Buffer): string {
   if (isUtf8(name)) return name.toString();
   return Array.from(name, (byte) => (byte < 128 ? String.fromCharCode(byte) : LETTERS_OF_DOS[byte - 128])).join('');
 }
 
-/** Empty: there is none of that kind. */
+/** Returns an extra field's data, or an empty buffer if it is absent. */
 function findExtra(extra: Buffer, kind: number): Buffer {
   let at = 0;
   while (at + 4 <= extra.length && extra.readUInt16LE(at) !== kind) at += 4 + extra.readUInt16LE(at + 2);
   return at + 4 <= extra.length ? extra.subarray(at + 4, at + 4 + extra.readUInt16LE(at + 2)) : Buffer.alloc(0);
 }
 
-/** The sizes that did not fit into 32 bits, one after the other. */
+/** Returns a function that reads the next value of the ZIP64 extra field. */
 function readSizes64(sizes: Buffer): () => number {
   let next = 0;
   return () => {
@@ -206,7 +206,7 @@ function unixTimeIn(times: Buffer): number | undefined {
   return times.length >= 5 && ((times[0] ?? 0) & 1) !== 0 ? times.readInt32LE(1) : undefined;
 }
 
-/** As MS-DOS wrote it: in the time zone of whoever packed, which is taken to be ours. */
+/** Converts an MS-DOS timestamp to Unix seconds, assuming the local time zone. */
 function localTimeOf(date: number, time: number): number {
   const day = [1980 + (date >> 9), ((date >> 5) & 15) - 1, date & 31] as const;
   return new Date(...day, time >> 11, (time >> 5) & 63, (time & 31) * 2).getTime() / 1000;

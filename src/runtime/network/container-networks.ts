@@ -1,8 +1,9 @@
 /**
- * Who has a network of his own: makes its namespace, attaches that, and gives all back once nobody is in it any more, also what an earlier agent
- * made, or an earlier boot.
+ * Manages container network namespaces: creates and attaches them, and releases them after their last container, also
+ * across agent restarts and reboots.
  *
- * Invariants: nothing is attached that is not written down (container-memory.ts); a namespace that is not has nobody in it.
+ * Invariants: every attachment is persisted first (container-memory.ts), and a namespace without a record has no
+ * containers.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { MesoError, messageOf } from '../../base/error.js';
@@ -14,34 +15,34 @@ import { attachAll, checkAll, detachAll, findWanted, type KeptInterface } from '
 import type { NetworkNamespaces } from './namespaces.js';
 import type { AttachedInterface, EarlierInterface, Network, Networks } from './network.js';
 
-/** Between attempts to detach, each twice as long as the last. */
+/** Initial delay of the exponential backoff for failed detaches. */
 const FIRST_RETRY_MS = 1000;
 const LAST_RETRY_MS = 300_000;
 
 interface Owner {
   readonly interfaces: readonly KeptInterface[];
-  /** What its program can be called; undefined: it has none. */
+  /** The owner's host names. Undefined if the owner runs no process of its own. */
   readonly names?: readonly string[] | undefined;
 }
 
-/** In the network of a container around it. */
+/** A nested container that shares an ancestor's network. */
 interface Guest {
   readonly ownerId: string;
   readonly names: readonly string[];
 }
 
-/** A container with a program. */
+/** A container that runs a process in a network namespace. */
 export interface NetworkUser {
   readonly containerId: string;
-  /** Whose network it is in: its own, or that of one around it. */
+  /** The container that owns the namespace: this one or an ancestor. */
   readonly ownerId: string;
-  /** What it can be called; the first one is its host name. */
+  /** The container's host name, followed by its aliases. */
   readonly names: readonly string[];
 }
 
 export interface OwnInterface extends AttachedInterface {
   readonly network: string;
-  /** As it was asked for. */
+  /** The `NetworkInfo` that the task requested. */
   readonly info: mesos.NetworkInfo;
 }
 
@@ -55,9 +56,9 @@ export interface ContainerNetworksSettings {
 export class ContainerNetworks {
   readonly #owners: MemoryPart<Owner>;
   readonly #guests: MemoryPart<Guest>;
-  /** Owners that ended; others may still be in their network. */
+  /** Owners that have terminated. Nested containers may still use their namespaces. */
   readonly #ended = new Set<string>();
-  /** What happens to one network happens in turn. */
+  /** Serializes the operations on each owner's network. */
   readonly #turns = new Map<string, Promise<void>>();
   readonly #closing = sharedController();
 
@@ -105,7 +106,7 @@ export class ContainerNetworks {
     return [...owners, ...[...this.#guests.all()].map(([containerId, guest]) => ({ containerId, ...guest }))];
   }
 
-  /** Of one that runs: what is wrong with its network is told in the log. */
+  /** Verifies a running container's network and logs any problem. */
   async check(containerId: string): Promise<void> {
     const { logger, namespaces, networks } = this.settings;
     const { interfaces } = this.#owners.find(containerId) ?? { interfaces: [] };
@@ -116,22 +117,22 @@ export class ContainerNetworks {
     );
   }
 
-  /** Whose network a container is in; undefined: the machine's. */
+  /** Returns the owner of a container's network namespace, or undefined for the host network. */
   ownerOf(containerId: string): string | undefined {
     return this.#guests.find(containerId)?.ownerId ?? (this.#owners.find(containerId) && containerId);
   }
 
-  /** Mounts that containers are not to keep in use. */
+  /** Mounts that new containers must unmount so that they do not pin namespaces. */
   get mounts(): readonly string[] {
     return this.settings.namespaces.mounts;
   }
 
-  /** What the owner of a network calls itself. */
+  /** Returns the host name of a namespace's owner, which defaults to its id. */
   hostnameOf(ownerId: string): string {
     return this.#owners.find(ownerId)?.names?.[0] ?? ownerId;
   }
 
-  /** Those that a container sees. */
+  /** Returns the attached interfaces in a container's namespace. */
   interfacesOf(containerId: string): readonly OwnInterface[] {
     const owner = this.#owners.find(this.ownerOf(containerId) ?? containerId);
     return (owner?.interfaces ?? []).flatMap(({ attached, info, network }) =>
@@ -140,8 +141,8 @@ export class ContainerNetworks {
   }
 
   /**
-   * Returns the file of its network namespace. What that is attached to is asked for by the first one in it. Whatever comes of it, `leave` is to be
-   * called for both, the owner last. Throws LAUNCH_FAILED.
+   * Joins the owner's network namespace and returns its path. The first container to join determines the networks. Even
+   * after a failure, call `leave` for the container and then for the owner. Throws LAUNCH_FAILED.
    */
   async enter(
     { containerId, names, ownerId }: NetworkUser,
@@ -149,7 +150,7 @@ export class ContainerNetworks {
     signal?: AbortSignal,
   ): Promise<string> {
     const isOwner = ownerId === containerId;
-    // At once, so that nobody takes the network away meanwhile.
+    // Register first, so that the network is not released concurrently.
     if (!isOwner) await this.#guests.keep(containerId, { ownerId, names });
     await this.#inTurn(ownerId, () => this.#provide(ownerId, wanted, isOwner ? { names, signal } : {}));
     const path = this.settings.namespaces.find(ownerId);
@@ -157,7 +158,10 @@ export class ContainerNetworks {
     throw new MesoError('LAUNCH_FAILED', 'somebody removed the network namespace', { details: { ownerId } });
   }
 
-  /** It has ended, or never began; one that never entered is none of ours. Throws what keeps it from detaching, which is tried again later. */
+  /**
+   * Releases the network of a container that exited or failed to launch; unknown containers are ignored. A detach error
+   * is thrown and retried in the background.
+   */
   async leave(containerId: string): Promise<void> {
     const guest = this.#guests.find(containerId);
     await this.#guests.drop(containerId);
@@ -175,7 +179,7 @@ export class ContainerNetworks {
     if (isOver()) await this.#inTurn(ownerId, async () => (isOver() ? this.#release(ownerId) : undefined));
   }
 
-  /** Without further words: whoever asked for it has told why it failed. */
+  /** Retries the release without logging, because the caller has reported the first error. */
   async #retry(ownerId: string): Promise<void> {
     const { signal } = this.#closing;
     for (let waitMs = FIRST_RETRY_MS; !signal.aborted; waitMs = Math.min(2 * waitMs, LAST_RETRY_MS))
@@ -183,7 +187,7 @@ export class ContainerNetworks {
         await delay(waitMs, undefined, { ref: false, signal });
         return await this.#releaseIfOver(ownerId);
       } catch {
-        // It may be for the next agent.
+        // Keep retrying. After a shutdown, the next agent start cleans up.
       }
   }
 
@@ -191,7 +195,10 @@ export class ContainerNetworks {
     return [...this.#guests.all().values()].some((guest) => guest.ownerId === ownerId);
   }
 
-  /** `signal`: only of who has it alone, or one that is not wanted any more would take it from others. */
+  /**
+   * Creates and attaches the namespace if needed. Only a sole user passes `signal`, so that a cancelled launch cannot
+   * break a shared network.
+   */
   async #provide(
     ownerId: string,
     wanted: readonly mesos.NetworkInfo[],
@@ -199,7 +206,7 @@ export class ContainerNetworks {
   ): Promise<void> {
     const earlier = this.#owners.find(ownerId);
     if (earlier?.interfaces.every(({ attached }) => attached !== undefined) === true) return;
-    // Somebody else in it had no luck, and nobody could use it so far.
+    // An earlier attach failed, so the network is unused and can be recreated.
     if (earlier !== undefined) await this.#release(ownerId);
     const { namespaces, networks } = this.settings;
     const found = await findWanted(networks, wanted);
@@ -213,7 +220,7 @@ export class ContainerNetworks {
     try {
       await detachAll(networks, place, this.#owners.find(ownerId)?.interfaces ?? []);
     } finally {
-      // With it go its interfaces, whatever else is left.
+      // Removing the namespace deletes its interfaces even if the detach failed.
       await namespaces.remove(ownerId);
     }
     this.#ended.delete(ownerId);
@@ -231,7 +238,7 @@ export class ContainerNetworks {
   }
 }
 
-/** What is in them nobody else writes. */
+/** Checks a stored record only shallowly, because the agent is its only writer. */
 function parseOwner(kept: unknown): Owner | undefined {
   return hasMember(kept, 'interfaces') ? (kept as unknown as Owner) : undefined;
 }

@@ -1,14 +1,14 @@
-/** Names that others can call a container by. Pure. */
+/** Validates the host names and aliases of containers. Pure. */
 
 const MAX_NAME_LENGTH = 253;
-/** As host names are, and with the underscores that ids of tasks have. */
+/** Host name syntax, extended with underscores for task ids. */
 const NAME_PATTERN = /^[a-z0-9_]([a-z0-9_-]*[a-z0-9_])?(\.[a-z0-9_]([a-z0-9_-]*[a-z0-9_])?)*$/i;
-/** Programs take it for an address, in one of the ways to write one. */
+/** Matches names that resolvers would parse as an IPv4 address. */
 const NUMBER_PATTERN = /^(\d+|0x[0-9a-f]*)(\.(\d+|0x[0-9a-f]*))*$/i;
-/** They mean the container that says them. */
+/** Reserved loopback names. */
 const OWN_NAMES: ReadonlySet<string> = new Set(['localhost', 'ip6-localhost', 'ip6-loopback']);
 
-/** Without those that are none, and those that are there already. */
+/** Filters out invalid, reserved and duplicate names. */
 export function hostNames(names: readonly string[]): readonly string[] {
   const known = new Set(OWN_NAMES);
   return names.filter((name) => {

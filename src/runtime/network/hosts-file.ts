@@ -1,18 +1,18 @@
 /**
- * A file like /etc/hosts that programs read while it changes. Containers have it mounted, so it cannot be replaced: it changes in place.
+ * A hosts file that is updated in place, because a file that containers have bind-mounted cannot be replaced.
  *
- * Invariant: whoever reads finds each line whole or as a comment. A line is written as a comment, and then its first character put right; it ends
- * with that character's change back. Its place is used again only when whoever was reading it then has long gone on.
+ * Invariant: readers see each line either complete or as a comment. A line is written as a comment, then enabled and
+ * later disabled by overwriting its first character. Its slot is reused only after a delay that lets readers finish.
  */
 import { chmodSync, closeSync, openSync, readFileSync, renameSync, writeFileSync, writeSync } from 'node:fs';
 import type { Clock } from '../../base/clock.js';
 
 const HEADER = '127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost ip6-loopback\n';
-/** All members have the same rights, whatever user they run as. */
+/** The file is readable by containers of any user. */
 const MODE = 0o644;
-/** Places have sizes that are multiples of it, so that lines fit where others were. */
+/** Slot sizes are multiples of this, so that freed slots fit other lines. */
 const UNIT_BYTES = 64;
-/** musl takes no longer ones. */
+/** musl cannot read longer lines. */
 const MAX_LINE_BYTES = 500;
 const REST_MS = 10_000;
 const LINE_PATTERN = /^([^#])?.*# ([0-9a-f-]{36}) *$/;
@@ -24,17 +24,17 @@ interface Place {
 
 export class HostsFile {
   readonly #lines = new Map<string, Place[]>();
-  /** By size; those that rest longest first. */
+  /** Free slots by size, oldest first. */
   readonly #free = new Map<number, { readonly place: Place; readonly sinceMs: number }[]>();
   #end: number;
 
-  /** Goes on with what an earlier agent wrote: containers still have that mounted. */
+  /** Creates the file, or adopts an existing one that containers may still have mounted. */
   constructor(
     readonly path: string,
     private readonly clock: Clock,
   ) {
     const text = readOrMake(path);
-    // What was cut off by the end of an agent is written over.
+    // A partial last line from an agent crash will be overwritten.
     this.#end = text.lastIndexOf('\n') + 1;
     let offset = 0;
     for (const line of text.slice(0, this.#end).split('\n').slice(0, -1)) {
@@ -52,7 +52,7 @@ export class HostsFile {
     return [...this.#lines.keys()];
   }
 
-  /** `names`: of ASCII characters, none longer than a host's can be. */
+  /** Adds a container's entries. `names` must be ASCII and within the host name length limit. */
   add(containerId: string, address: string, names: readonly string[]): void {
     const places = this.#lines.get(containerId) ?? [];
     this.#lines.set(containerId, places);
@@ -116,7 +116,7 @@ function readOrMake(path: string): string {
   }
 }
 
-/** As few as hold all names. */
+/** Packs the names into as few lines as possible. */
 function linesOf(containerId: string, address: string, names: readonly string[]): readonly string[] {
   const lines: string[] = [];
   const end = ` # ${containerId}`;

@@ -1,8 +1,8 @@
 /**
- * The /etc/hosts of containers that have networks of their own: one file for all that are in the same networks, with everybody whom they can reach
- * there, also those that come later. Whoever may launch on a network can take any name there.
+ * Maintains /etc/hosts for containers with their own network namespace. Containers in the same set of networks share
+ * one file that lists all reachable peers, including later ones. Any task on a network can claim any name.
  *
- * Invariant: a file is there, and tells of all members, as long as somebody in those very networks is.
+ * Invariant: a file exists and is complete as long as a container has exactly its set of networks.
  */
 import { createHash } from 'node:crypto';
 import { mkdirSync, readdirSync, rmSync } from 'node:fs';
@@ -12,7 +12,7 @@ import { HostsFile } from './hosts-file.js';
 
 export interface NetworkMember {
   readonly containerId: string;
-  /** What it can be called; the first one is its own host name. */
+  /** The container's host name, followed by its aliases. */
   readonly names: readonly string[];
   /** Its addresses, by network; undefined: it has none there. */
   readonly addresses: ReadonlyMap<string, string | undefined>;
@@ -21,7 +21,7 @@ export interface NetworkMember {
 interface SharedFile {
   readonly file: HostsFile;
   readonly networks: readonly string[];
-  /** How many have it. */
+  /** Number of containers that use the file. */
   users: number;
 }
 
@@ -29,7 +29,7 @@ export class NetworkHosts {
   readonly #members = new Map<string, NetworkMember>();
   readonly #files = new Map<string, SharedFile>();
 
-  /** `members`: of earlier agents. Of files that they left, those that nobody uses go. */
+  /** `members` are the recovered containers. Files that none of them uses are deleted. */
   constructor(
     private readonly directory: string,
     members: readonly NetworkMember[],
@@ -42,7 +42,7 @@ export class NetworkHosts {
     for (const member of members) this.#open(member);
   }
 
-  /** Returns the file that it is to have. It must not have joined yet. */
+  /** Adds a new member and returns the path of its hosts file. */
   join(member: NetworkMember): string {
     this.#members.set(member.containerId, member);
     for (const shared of this.#files.values()) tell(shared, member);
@@ -79,13 +79,13 @@ export class NetworkHosts {
   }
 }
 
-/** Names of networks can be too long for a file, or have a slash. */
+/** Returns the file name for a set of networks. It is a hash, because network names can be long or contain slashes. */
 function nameOf({ addresses }: NetworkMember): string {
   const networks = JSON.stringify([...addresses.keys()].sort());
   return createHash('sha256').update(networks).digest('hex').slice(0, 16);
 }
 
-/** Of one that is in several of its networks each address. */
+/** Adds a member to a hosts file, with one address for each network that they share. */
 function tell({ file, networks }: SharedFile, { addresses, containerId, names }: NetworkMember): void {
   for (const network of networks) {
     const address = addresses.get(network);

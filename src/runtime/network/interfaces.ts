@@ -1,19 +1,19 @@
 /**
- * The interfaces of one network namespace: attaches it to all networks that were asked for, side by side, and detaches it. What is needed to detach
- * is written down before anything is made.
+ * Attaches a network namespace to its requested networks concurrently, and detaches it. The data needed to detach is
+ * persisted before anything is created.
  */
 import { MesoError } from '../../base/error.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { AttachedInterface, AttachRequest, InterfaceRequest, Network, Networks, PortMapping } from './network.js';
 
-/** As it is written down. */
+/** The persisted state of one interface. */
 export interface KeptInterface {
   readonly network: string;
   readonly interfaceName: string;
   readonly info: mesos.NetworkInfo;
-  /** undefined: the network refused it. */
+  /** Result of `Network.plan`. Undefined if planning failed. */
   readonly plan?: unknown;
-  /** undefined: that did not end well, or not yet. */
+  /** Result of attaching the interface. Undefined if the attach failed or has not finished. */
   readonly attached?: AttachedInterface | undefined;
 }
 
@@ -21,7 +21,7 @@ interface Wanted extends Pick<AttachRequest, 'info' | 'interfaceName' | 'portMap
   readonly network: Network;
 }
 
-/** Throws LAUNCH_FAILED for what cannot be had. */
+/** Resolves the requested networks. Throws LAUNCH_FAILED for unknown or duplicate ones. */
 export async function findWanted(networks: Networks, infos: readonly mesos.NetworkInfo[]): Promise<readonly Wanted[]> {
   const wanted = await Promise.all(
     infos.map(async (info, index) => {
@@ -36,7 +36,10 @@ export async function findWanted(networks: Networks, infos: readonly mesos.Netwo
   return wanted;
 }
 
-/** Throws the first failure once nothing is under way any more; what was made by then is kept. */
+/**
+ * Plans and attaches all interfaces. Throws the first error after all attempts have settled and their results are
+ * persisted.
+ */
 export async function attachAll(
   wanted: readonly Wanted[],
   place: Pick<AttachRequest, 'containerId' | 'namespacePath' | 'signal'>,
@@ -64,7 +67,7 @@ export async function attachAll(
 
 type Place = Omit<InterfaceRequest, 'interfaceName'>;
 
-/** Throws what is missing of what was attached. */
+/** Verifies the attached interfaces and throws the first problem. */
 export async function checkAll(networks: Networks, place: Place, interfaces: readonly KeptInterface[]): Promise<void> {
   for (const { attached, interfaceName, network: name, plan } of interfaces) {
     const network = await networks.find(name, plan);
@@ -72,7 +75,7 @@ export async function checkAll(networks: Networks, place: Place, interfaces: rea
   }
 }
 
-/** Throws if anything may be left. */
+/** Detaches all interfaces. Throws if any detach fails. */
 export async function detachAll(networks: Networks, place: Place, interfaces: readonly KeptInterface[]): Promise<void> {
   const outcomes = await Promise.allSettled(
     interfaces.map(async ({ attached, interfaceName, network: name, plan }) => {

@@ -1,16 +1,16 @@
 /**
- * The files by which programs find names: those of the machine for containers that share its network and have a root file system of their own.
- * Copies, so that no container can write to the machine's.
+ * Copies the host's name resolution files for containers that use the host network and have their own root file system.
+ * Copying keeps containers from modifying the originals.
  */
 import { readFile } from 'node:fs/promises';
 import { hostname as machineName } from 'node:os';
 
 export type MachineFiles = readonly (readonly [path: string, text: string])[];
 
-/** `hostname`: the container's, if it has one. Files that the machine has not are left out. */
+/** Returns the files' contents for a container with an optional `hostname`. Omits resolv.conf if the host has none. */
 export async function readMachineFiles(hostname: string | undefined): Promise<MachineFiles> {
   const [hosts, resolver] = await Promise.all(['/etc/hosts', '/etc/resolv.conf'].map(readText));
-  // A name that the network does not know must lead here, or programs that ask for their own address wait for nobody's answer.
+  // Resolve the container's own name locally, or lookups of it would wait for a DNS timeout.
   const own = hostname === undefined ? '' : `127.0.1.1\t${hostname}\n`;
   const files: readonly (readonly [string, string | undefined])[] = [
     ['/etc/hostname', `${hostname ?? machineName()}\n`],

@@ -1,11 +1,11 @@
-/** Whether a container may have the ports of the machine that it wants to be reached by: those of its resources, so that no two want the same. Pure. */
+/** Validates that mapped host ports are among the container's resources, which prevents conflicts. Pure. */
 import { type Rejection, reject } from '../../base/rejection.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { namedNetworks } from '../../wire/named-networks.js';
 
 const MAX_PORT = 65_535;
 
-/** `resources`: all that counts for the container. undefined: it may. */
+/** Validates the port mappings against the container's total `resources`. Returns undefined if they are valid. */
 export function findPortFault(
   container: mesos.ContainerInfo | undefined,
   resources: readonly mesos.Resource[],
@@ -14,7 +14,7 @@ export function findPortFault(
   return findMappingFault(mapped, resources, 'network_infos.port_mappings');
 }
 
-/** `field` names them in the refusal. */
+/** Validates a list of port mappings. `field` names the list in the error message. */
 export function findMappingFault(
   mapped: readonly Pick<mesos.NetworkInfo_PortMapping, 'container_port' | 'host_port'>[],
   resources: readonly mesos.Resource[],

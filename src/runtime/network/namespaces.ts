@@ -1,6 +1,6 @@
 /**
- * Network namespaces of containers. Each is a file that stands for it, so it is there before any process of the container, and when none of them, nor
- * the agent, lives any more: whoever attached interfaces can take them back. For agents that are root.
+ * Network namespaces that are bind-mounted on files. They exist before the container's first process and outlive both
+ * it and the agent, so interfaces can always be detached. Requires root.
  */
 import { lstatSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,18 +12,24 @@ export class NetworkNamespaces {
   readonly #helper: SystemHelper;
   #isMounted: boolean;
 
-  /** `directory`: made with the first one. */
+  /** `directory` is created with the first namespace. */
   constructor(readonly directory: string) {
     this.#helper = new SystemHelper(['--networks', directory]);
     this.#isMounted = this.list().length > 0;
   }
 
-  /** For `LaunchContribution.unmounts` of every container: one that kept them would keep the networks of others alive. */
+  /**
+   * Mounts for every container's `LaunchContribution.unmounts`. Inherited copies would keep other containers'
+   * namespaces alive.
+   */
   get mounts(): readonly string[] {
     return this.#isMounted ? [this.directory] : [];
   }
 
-  /** One with nothing but `lo`, which is up. Returns its file. Throws LAUNCH_FAILED; nothing is left then. */
+  /**
+   * Creates a namespace with only `lo` up, and returns its path. On failure, leaves nothing behind and throws
+   * LAUNCH_FAILED.
+   */
   async make(containerId: string): Promise<string> {
     mkdirSync(this.directory, { recursive: true, mode: 0o700 });
     this.#isMounted = true;
@@ -38,25 +44,25 @@ export class NetworkNamespaces {
     return this.#fileOf(containerId);
   }
 
-  /** The kernel ends it once no process is in it. Again, or for one that there never was, it does nothing. */
+  /** Unmounts a namespace, which the kernel destroys after its last process. Idempotent. */
   async remove(containerId: string): Promise<void> {
     if (this.#stat(this.#fileOf(containerId)) !== undefined) await this.#ask('-', containerId);
   }
 
-  /** Its file; undefined: there is none. */
+  /** Returns the namespace's path, or undefined if it is not mounted. */
   find(containerId: string): string | undefined {
     const path = this.#fileOf(containerId);
     const device = this.#stat(path)?.dev;
     return device === undefined || device === this.#stat(this.directory)?.dev ? undefined : path;
   }
 
-  /** All containers that have one, of this agent or an earlier one. */
+  /** Returns the ids of all containers with a namespace, including those from before an agent restart. */
   list(): readonly string[] {
     if (this.#stat(this.directory) === undefined) return [];
     return readdirSync(this.directory).filter((name) => isContainerId(name) && this.find(name) !== undefined);
   }
 
-  /** The namespaces stay. */
+  /** Stops the helper process. The namespaces remain. */
   close(): Promise<void> {
     return this.#helper.close();
   }

@@ -1,7 +1,7 @@
 /**
- * A network that containers can be attached to, whoever makes it: plugins that an operator installed (cni/), or the agent (bridge/). It attaches an
- * interface of a network namespace that exists; who has such a namespace, when it goes, and what is written down is the isolator's to say
- * (isolators/network-cni.ts).
+ * The interface of container networks, implemented by CNI plugins (cni/) and the built-in bridge (bridge/). A network
+ * attaches an interface to an existing namespace. The isolator (isolators/network-cni.ts) owns the namespaces and
+ * persists the state.
  */
 import type * as mesos from '../../wire/gen/mesos.js';
 
@@ -13,18 +13,18 @@ export interface PortMapping {
 
 export interface InterfaceRequest {
   readonly containerId: string;
-  /** A file that stands for the network namespace; undefined: it is gone, as after a reboot. */
+  /** Path of the network namespace. Undefined if it is gone, as after a reboot. */
   readonly namespacePath: string | undefined;
-  /** As the container sees it: eth0. */
+  /** The name inside the container, such as eth0. */
   readonly interfaceName: string;
 }
 
 export interface AttachRequest extends InterfaceRequest {
   readonly namespacePath: string;
   readonly portMappings: readonly PortMapping[];
-  /** The container was destroyed meanwhile: nobody waits for it any more. */
+  /** Aborted if the container is destroyed during the attach. */
   readonly signal?: AbortSignal | undefined;
-  /** As the task asked. */
+  /** The `NetworkInfo` that the task requested. */
   readonly info: mesos.NetworkInfo;
 }
 
@@ -36,15 +36,15 @@ export interface NameServers {
 }
 
 export interface AttachedInterface {
-  /** Without the length of the prefix; the first one is where others find the container. */
+  /** Assigned addresses without prefix length. The first is the one advertised to peers. */
   readonly addresses: readonly { readonly version: 4 | 6; readonly address: string }[];
-  /** undefined: those of the machine. */
+  /** DNS settings of the network. If undefined, the host's apply. */
   readonly dns?: NameServers | undefined;
   /** The address at which the container reaches the machine's name servers on loopback. */
   readonly dnsForwarder?: string | undefined;
   /** True if the addresses are reachable only on this machine. The built-in bridge is recognized by its name and does not set it. */
   readonly isAgentLocal?: boolean | undefined;
-  /** What `detach` is to be told again, as JSON. */
+  /** JSON data that is passed back to `check` and `detach`. */
   readonly result?: unknown;
 }
 
@@ -54,28 +54,38 @@ export interface EarlierInterface {
   readonly plan: unknown;
 }
 
-/** Each attempt has a deadline of its own. */
+/** A network that containers can join. Each operation enforces its own timeout. */
 export interface Network {
   readonly name: string;
-  /** Once, before anything else, with all that earlier agents attached or may have: some of it is detached after that. Not if there is none. */
+  /**
+   * Called once, before other methods, with the interfaces that may exist from before an agent restart. Some may be
+   * detached afterwards. Not called if there are none.
+   */
   recover?(earlier: readonly EarlierInterface[]): Promise<void>;
-  /** All that `detach` needs, as JSON, before anything is made: it is written down first. Throws LAUNCH_FAILED. */
+  /** Returns the JSON data that `detach` needs, which is persisted before anything is created. Throws LAUNCH_FAILED. */
   plan(request: AttachRequest): Promise<unknown>;
-  /** Throws LAUNCH_FAILED with what was tried and what came of it; `detach` is called then as well. */
+  /** Creates the interface. Throws LAUNCH_FAILED with the failed step and its cause; `detach` is still called. */
   attach(request: AttachRequest, plan: unknown): Promise<AttachedInterface>;
-  /** Of a container that an earlier agent attached and that runs. Throws what is not there any more, such as rules that a firewall removed. */
+  /**
+   * Verifies the interface of a recovered container. Throws if something is missing, such as rules that a firewall
+   * removed.
+   */
   check?(request: InterfaceRequest, plan: unknown, result: unknown): Promise<void>;
-  /** Gives everything back, also what only `plan` took. Again for what is gone already does nothing. `result`: undefined if `attach` did not end. */
+  /**
+   * Releases everything that `plan` and `attach` allocated. Idempotent. `result` is undefined if `attach` did not
+   * complete.
+   */
   detach(request: InterfaceRequest, plan: unknown, result: unknown): Promise<void>;
 }
 
-/** Where networks come from. */
+/** Looks up networks by name. */
 export interface Networks {
   /**
-   * undefined: there is none of that name. With `plan` the one that made it, which need not be there any more for others: it is only to detach.
+   * Returns the named network, or undefined. With `plan`, returns the network that created the plan, for cleanup, even
+   * if it is no longer configured.
    */
   find(name: string, plan?: unknown): Promise<Network | undefined>;
-  /** By name, for messages and people. */
+  /** Returns the network names, for display. */
   names(): Promise<readonly string[]>;
 }
 

@@ -1,8 +1,8 @@
 /**
- * stdout and stderr of a container in its sandbox, and how much of the engine's log is in them.
+ * Writes a container's stdout and stderr files and tracks how much of Docker's log they contain.
  *
- * Invariant: an entry that is in a file is never written again. A file and the record cannot change in one step, so the record says how long each file
- * was at which entry, and as much as a file has beyond that is passed over.
+ * Invariant: no entry is written twice. A file and its position record cannot change atomically, so the record stores
+ * the file's size at a given entry, and bytes beyond that size are skipped on replay.
  */
 import type { FileHandle } from 'node:fs/promises';
 import type { EngineLogEntry } from '../engine/engine.js';
@@ -12,11 +12,11 @@ import { findRecord, type OutputRecord, type StreamRecord, writeRecord } from '.
 
 export interface OutputFilesOptions extends LogFileOptions {
   readonly sandboxDir: string;
-  /** A file of the agent's that outlives it, for as long as the container is known. */
+  /** Path of the position record. It survives agent restarts and is deleted with the container. */
   readonly recordPath: string;
 }
 
-/** While a disk is slow nothing more is taken. */
+/** Amount of buffered output at which reading pauses until the disk catches up. */
 const MAX_WAITING_BYTES = 256 * 1024;
 const RECORD_INTERVAL_MS = 2_000;
 /** Docker's log has this character in place of bytes that are not UTF-8. */
@@ -46,7 +46,7 @@ export class OutputFiles {
     this.#recordPath = options.recordPath;
   }
 
-  /** Goes on where an earlier agent was. Throws what the system says of the sandbox. */
+  /** Opens the files and resumes from the position record, if any. Throws if the sandbox cannot be opened. */
   static async open(options: OutputFilesOptions): Promise<OutputFiles> {
     const files = new OutputFiles(await openSandbox(options.sandboxDir), options);
     const { stderr, stdout } = files.#streams;
@@ -56,7 +56,7 @@ export class OutputFiles {
     return files;
   }
 
-  /** The log is about to be read again. Returns from where on; undefined: from its beginning. */
+  /** Prepares to reread the log. Returns the timestamp to read from, or undefined for the whole log. */
   begin(): string | undefined {
     const { stderr, stdout } = this.#streams;
     const start = readingStart([stdout.position, stderr.position]);
@@ -64,7 +64,7 @@ export class OutputFiles {
     return start;
   }
 
-  /** undefined: more is welcome at once. */
+  /** Queues an entry. Returns a promise to await if the buffer is full. */
   add({ data, name, time }: EngineLogEntry): Promise<void> | undefined {
     this.#logBytes += ENTRY_OVERHEAD_BYTES + ESCAPED_BYTES * data.length;
     if (this.#flagging === undefined && (this.#logBytes >= RETAINED_LOG_BYTES || data.includes(REPLACEMENT)))
@@ -74,7 +74,7 @@ export class OutputFiles {
     return this.#waitingBytes < MAX_WAITING_BYTES ? undefined : this.#writing;
   }
 
-  /** Settles when all that was added is in the files. */
+  /** Resolves when all queued entries are written. */
   async settle(): Promise<void> {
     await Promise.all([this.#writing, this.#flagging]);
   }
@@ -87,7 +87,7 @@ export class OutputFiles {
     await this.#sandbox.close();
   }
 
-  /** One at a time, with all that came while the last one was under way. */
+  /** Writes queued output in sequential batches. */
   async #write(): Promise<void> {
     const { stderr, stdout } = this.#streams;
     while (this.#waitingBytes > 0) {
@@ -103,21 +103,21 @@ export class OutputFiles {
     const { stderr, stdout } = this.#streams;
     const record: OutputRecord = { stdout: await stdout.describe(), stderr: await stderr.describe() };
     this.#recordedAtMs = performance.now();
-    // Where it cannot be written, an agent that comes later reads more than it has to.
+    // A failed write only makes the agent reread more of the log after a restart.
     await writeRecord(this.#recordPath, record).catch(() => undefined);
   }
 }
 
 class OutputStream {
   #reader = new LogReader(undefined, undefined);
-  /** Of the last entry that is in the file. */
+  /** Position of the last entry written to the file. */
   #written: StreamRecord['position'];
   #waiting: Buffer[] = [];
-  /** What the file has beyond the record of an earlier agent: bytes that come again. */
+  /** Bytes in the file beyond the recovered record. Docker replays them, so they are skipped. */
   #surplus = 0;
   /** Entries after this time (Unix ms) are new whatever the surplus is, because Docker may have deleted the start of its log. */
   #streamedUntilMs = Number.POSITIVE_INFINITY;
-  /** That record, until an entry ends where the file does. */
+  /** The recovered record, which stays valid until the replay reaches the end of the file. */
   #inherited: StreamRecord | undefined;
 
   constructor(readonly file: LogFile) {}
@@ -141,7 +141,7 @@ class OutputStream {
     this.#reader = new LogReader(this.position, start);
   }
 
-  /** Returns how much of it waits to be written. */
+  /** Queues the new part of an entry and returns its length in bytes. */
   add(data: Buffer, time: string): number {
     if (!this.#reader.take(time)) return 0;
     if (this.#surplus > 0 && Date.parse(time) > this.#streamedUntilMs) this.#surplus = 0;
@@ -152,7 +152,7 @@ class OutputStream {
     return fresh.length;
   }
 
-  /** Returns whether the file began anew. */
+  /** Writes the queued data and returns whether the file rotated. */
   async write(): Promise<boolean> {
     const { position } = this;
     const data = Buffer.concat(this.#waiting);

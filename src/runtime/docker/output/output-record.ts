@@ -1,12 +1,12 @@
-/** What an agent writes down about the output of a container, for the next one: how much of the engine's log is in which file. */
+/** Persists how much of Docker's log was copied to each output file, so that a restarted agent can resume. */
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import type { LogMark } from './log-file.js';
 import type { LogPosition } from './log-position.js';
 
 export interface StreamRecord {
-  /** undefined: nothing of it was taken. */
+  /** The last copied entry. Undefined if none was copied. */
   readonly position?: LogPosition | undefined;
-  /** When the file had all up to there. */
+  /** The file's inode and size at `position`. */
   readonly mark?: LogMark | undefined;
   /** The file was written from an attach connection, so only its size gives the position in Docker's log. */
   readonly isStreamed?: boolean | undefined;
@@ -14,7 +14,7 @@ export interface StreamRecord {
 
 export type OutputRecord = Readonly<Record<'stdout' | 'stderr', StreamRecord>>;
 
-/** undefined: there is none, or a power failure left half of it. */
+/** Reads the record. Returns undefined if it is missing or was truncated by a power failure. */
 export async function findRecord(path: string): Promise<OutputRecord | undefined> {
   try {
     const { stderr, stdout } = JSON.parse(await readFile(path, 'utf8')) as Partial<OutputRecord>;
@@ -24,7 +24,7 @@ export async function findRecord(path: string): Promise<OutputRecord | undefined
   }
 }
 
-/** It need not be on the disk: at worst some output is there twice. One call at a time. */
+/** Replaces the record without fsync, since losing it only duplicates some output. Calls must not overlap. */
 export async function writeRecord(path: string, record: OutputRecord): Promise<void> {
   await writeFile(`${path}.new`, JSON.stringify(record), { mode: 0o600 });
   await rename(`${path}.new`, path);

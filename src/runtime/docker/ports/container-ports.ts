@@ -1,6 +1,7 @@
 /**
- * Connections to ports of Docker containers that have a network of their own, at their own 127.0.0.1: a server may listen nowhere else, and a firewall may
- * keep the machine from its other addresses. A small process in that network makes them. It is started with the first one.
+ * Connects to 127.0.0.1 inside a Docker container's network namespace, because a server may listen only there and a
+ * firewall may block its other addresses. A helper process in the namespace, started on first use, makes the
+ * connections.
  */
 import { once } from 'node:events';
 import { mkdir, rm } from 'node:fs/promises';
@@ -15,20 +16,20 @@ import { getSupervisorPath } from '../../supervisor-path.js';
 import type { ContainerInit } from '../container-init.js';
 
 interface Way {
-  /** The first process of the container, which has another network if somebody has started it again. */
+  /** Pid of the container's init process. An external restart changes it and the network namespace. */
   readonly pid: number;
-  /** Lives in that network. */
+  /** The helper process in that namespace. */
   readonly process: Promise<ChildProcess>;
 }
 
 export class ContainerPorts {
-  /** By container. */
+  /** Helper processes by Docker container id. */
   readonly #ways = new Map<string, Way>();
 
-  /** `directory`: nobody but the agent gets there. */
+  /** `directory` must be accessible only to the agent. */
   constructor(private readonly directory: string) {}
 
-  /** As `Containerizer.dial`. */
+  /** Connects to an address in the container's network. See `Containerizer.dial`. */
   dial(container: ContainerInit, address: Address): Duplex {
     return new PortConnection(
       this.#findWay(container).process.then(() => this.#placeOf(container)),
@@ -36,12 +37,12 @@ export class ContainerPorts {
     );
   }
 
-  /** Removes what an earlier agent has left. Before the first connection. */
+  /** Removes files left from before an agent restart. Call it before the first connection. */
   async clear(): Promise<void> {
     await rm(this.directory, { recursive: true, force: true });
   }
 
-  /** The container has ended: as long as somebody is in its network, that stays. */
+  /** Stops the helper of an exited container, which would otherwise keep the network namespace alive. */
   async forget(containerId: string): Promise<void> {
     const way = this.#ways.get(containerId);
     if (way === undefined) return;
@@ -83,7 +84,7 @@ export class ContainerPorts {
       });
       const errno = Number(await Promise.race([once(child.stdout as Readable, 'data'), gone]));
       if (errno !== 0) throw new Error(`cannot enter the network of the container: ${describeErrno(errno)}`);
-      // It ends with this process, and does not keep that from its end.
+      // The helper exits with the agent and must not keep the event loop alive.
       for (const held of [child, child.stdin, child.stdout]) (held as Socket | null)?.unref();
       return child;
     } catch (error) {

@@ -1,4 +1,4 @@
-/** The standard streams of one program, over a connection that the Docker engine has given for them. */
+/** The standard streams of one process, over a Docker attach or exec connection. */
 import type { Duplex } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 import { writeOut } from '../../../net/write-out.js';
@@ -8,9 +8,9 @@ import { readFrames } from '../engine/frames.js';
 const QUIET_MS = 500;
 
 export class ProgramConnection {
-  /** The program and all that it started have closed their output, or the engine is gone. */
+  /** Resolves when the process and its descendants have closed their output, or Docker disconnects. */
   readonly ended: Promise<void>;
-  /** Pieces, so far. */
+  /** Number of chunks received so far. */
   #received = 0;
 
   constructor(
@@ -18,12 +18,12 @@ export class ProgramConnection {
     private readonly hasTerminal: boolean,
   ) {
     connection.on('error', () => connection.destroy());
-    // Read to its end; nobody takes input any more.
+    // After the end of the output, no process reads input any more.
     connection.once('end', () => connection.destroy());
     this.ended = new Promise((resolve) => connection.once('close', resolve));
   }
 
-  /** Can be read once, to its end or until `close`. */
+  /** Streams the output until its end or until `close`. Can be iterated only once. */
   async *read(): AsyncGenerator<ContainerOutput> {
     try {
       if (!this.hasTerminal) yield* readFrames(this.#chunks());
@@ -41,7 +41,7 @@ export class ProgramConnection {
     if (!this.hasTerminal) this.connection.end();
   }
 
-  /** The program has ended. An engine that was started again meanwhile leaves the connection as it is. */
+  /** Closes the connection of an exited process once output stops. A restarted Docker daemon would leave it open. */
   async closeWhenQuiet(): Promise<void> {
     let before: number;
     do {

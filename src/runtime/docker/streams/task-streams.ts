@@ -1,7 +1,7 @@
 /**
- * The streams of a task that people may attach to. The engine's connection is made before the task begins and kept: what a terminal showed while nobody
- * looked, its prompt most of all, is there for who comes later, and input stays open. Who is attached and takes his time holds the task up; while nobody
- * is, it is read for nobody. Its files in the sandbox have everything anyway.
+ * The streams of an attachable task. The connection to Docker opens before the task starts and stays open, so stdin is
+ * not closed and a later client sees recent terminal output such as the prompt. A slow client blocks the task. Without
+ * a client the output is drained; the sandbox logs have all of it.
  */
 import { PassThrough } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -15,14 +15,14 @@ import { Window } from './window.js';
 type StreamEngine = Pick<Engine, 'attach' | 'findContainer' | 'resize'>;
 
 const MAX_MISSED_BYTES = 64 * 1024;
-/** Pieces of output on the way to who is attached. */
+/** Number of output chunks buffered for the attached client. */
 const AHEAD = 4;
 const FIRST_PAUSE_MS = 50;
 const MAX_PAUSE_MS = 2_000;
 
 export class TaskStreams {
   readonly #window: Window;
-  /** The one of now, or the next. undefined: the task has ended. */
+  /** The current connection or a pending reconnection. Resolves to undefined once the task has exited. */
   #connection: Promise<ProgramConnection | undefined>;
   #audience: PassThrough | undefined;
   #missed = Buffer.alloc(0);
@@ -39,7 +39,7 @@ export class TaskStreams {
     void this.#serve(connection);
   }
 
-  /** Of a container that was created, or runs already. Throws what the engine says. */
+  /** Attaches to a created or running container. Throws Docker's errors. */
   static async open(
     engine: StreamEngine,
     container: string,
@@ -49,12 +49,12 @@ export class TaskStreams {
     return new TaskStreams(engine, container, hasTerminal, connection);
   }
 
-  /** Of a terminal; once the container runs. */
+  /** Resizes the terminal. The container must be running. */
   resize(size: WindowSize): void {
     this.#window.resize(size);
   }
 
-  /** Whoever attaches later takes the place of who was there. */
+  /** Attaches a client and disconnects the previous one. */
   attach(): ContainerStreams {
     this.#audience?.destroy();
     const audience = new PassThrough({ objectMode: true, highWaterMark: AHEAD });
@@ -73,13 +73,13 @@ export class TaskStreams {
     };
   }
 
-  /** The task has ended. What is left of its output still comes. */
+  /** Closes the streams of an exited task after delivering its remaining output. */
   finish(): void {
     this.#isLeaving = true;
     void this.#connection.then((connection) => connection?.closeWhenQuiet());
   }
 
-  /** The task goes on. */
+  /** Disconnects. The task keeps running. */
   close(): void {
     this.#isLeaving = true;
     void this.#connection.then((connection) => connection?.close());
@@ -98,7 +98,7 @@ export class TaskStreams {
     this.#audience?.end();
   }
 
-  /** An engine that was started again knows of no connection, but may still have the container. undefined: it has ended. */
+  /** Reattaches after a Docker restart. Returns undefined if the container has exited. */
   async #connectAgain(): Promise<ProgramConnection | undefined> {
     for (let pauseMs = FIRST_PAUSE_MS; !this.#isLeaving; pauseMs = Math.min(MAX_PAUSE_MS, 2 * pauseMs)) {
       await delay(pauseMs, undefined, { ref: false });
@@ -107,7 +107,7 @@ export class TaskStreams {
         if (status === undefined || status === 'exited' || status === 'dead') return undefined;
         return new ProgramConnection(await this.engine.attach(this.container), this.hasTerminal);
       } catch {
-        // It is away, and asked again.
+        // Docker is unavailable, so retry.
       }
     }
     return undefined;
@@ -123,6 +123,6 @@ async function* outputOf(audience: PassThrough): AsyncGenerator<ContainerOutput>
   try {
     yield* audience as AsyncIterable<ContainerOutput>;
   } catch {
-    // It was left before the end.
+    // The client detached early.
   }
 }

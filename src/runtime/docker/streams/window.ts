@@ -1,11 +1,11 @@
-/** The size of a terminal that the engine has. Of sizes that come while it is being told of one, only the last counts. */
+/** Sends terminal sizes to Docker. Of the sizes that arrive during a request, only the latest is sent. */
 import type { WindowSize } from '../../streams/frames.js';
 
 export class Window {
   #next: WindowSize | undefined;
   #isTelling = false;
 
-  /** `tell` fails where there is no terminal any more. */
+  /** `tell` sends one size. It rejects if the terminal no longer exists. */
   constructor(private readonly tell: (rows: number, columns: number) => Promise<void>) {}
 
   resize(size: WindowSize): void {
@@ -17,7 +17,7 @@ export class Window {
     this.#isTelling = true;
     for (let size = this.#next; size !== undefined; size = this.#next) {
       this.#next = undefined;
-      // The engine takes none for a terminal without a size.
+      // Docker does not accept a zero size.
       if (size.rows > 0 && size.columns > 0) await this.tell(size.rows, size.columns).catch(() => undefined);
     }
     this.#isTelling = false;

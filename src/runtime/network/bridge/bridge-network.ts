@@ -1,7 +1,8 @@
 /**
- * The network `bridge`: addresses of their own and published ports for containers, on machines without any plugin. See DESIGN.md.
+ * The built-in `bridge` network, which gives containers IP addresses and published ports without CNI plugins. See
+ * DESIGN.md.
  *
- * What containers have is written down by the isolator alone; `recover` brings it back.
+ * Only the isolator persists allocations; `recover` restores them.
  */
 import { MesoError, messageOf } from '../../../base/error.js';
 import type { AttachedInterface, AttachRequest, EarlierInterface, InterfaceRequest, Network } from '../network.js';
@@ -21,11 +22,11 @@ import {
   type Subnet,
 } from './subnet.js';
 
-/** Smaller ones have room for no container, larger ones are not private. */
+/** Allowed prefix lengths. Smaller subnets fit no container, and larger ones are not private. */
 const PREFIX_LENGTHS = { min: 8, max: 29 } as const;
 
 export interface BridgeNetworkOptions extends Omit<KeptBridgeOptions, 'subnet'> {
-  /** "10.1.2.0/22"; undefined: it is chosen, and remembered. */
+  /** The subnet in CIDR notation, such as "10.1.2.0/22". If undefined, one is chosen and persisted. */
   readonly subnet?: string | undefined;
 }
 
@@ -80,7 +81,7 @@ class BridgeNetwork implements Network {
       const publishing = kept.nat.publish(portsOf(own)).then(() => checkRivals(kept.bridge.name, own.ports));
       await allOf([connect(kept.bridge, own, request), publishing]);
     } catch (error) {
-      // If only the bridge was missing, the next container finds it.
+      // Restore the bridge if it was missing, so that the next launch succeeds.
       await kept.mend().catch(() => undefined);
       throw error;
     }
@@ -94,7 +95,7 @@ class BridgeNetwork implements Network {
     const ports = portsOf(own);
     await allOf([disconnect(own.link), nat.withdraw(ports)]);
     this.#plans.delete(containerId);
-    // After a restart nobody knew which of two had published a port last.
+    // Republish ports that another container also has: after a restart, it is unknown which published last.
     const others = [...this.#plans.values()].flatMap(portsOf);
     await nat.publish(others.filter((other) => ports.some((port) => keyOf(port) === keyOf(other))));
   }
@@ -126,7 +127,7 @@ class BridgeNetwork implements Network {
   }
 }
 
-/** All of them have ended then: what is undone next is not still being made. */
+/** Waits for all promises before throwing the first error, so that cleanup cannot race with setup. */
 async function allOf(works: readonly Promise<void>[]): Promise<void> {
   const failed = (await Promise.allSettled(works)).find((result) => result.status === 'rejected');
   if (failed !== undefined) throw failed.reason;

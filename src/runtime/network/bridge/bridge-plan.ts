@@ -1,17 +1,17 @@
-/** What one container has of the bridge, as it is written down before anything of it is made. */
+/** A container's allocation on the bridge, which is persisted before anything is created. */
 import type { PortMapping } from '../network.js';
 import { addressOf, contains, isIpv4, parseSubnet } from './subnet.js';
 
 export interface BridgePlan {
-  /** The machine's end of the pair of interfaces. */
+  /** Name of the host end of the veth pair. */
   readonly link: string;
   readonly address: string;
-  /** In which it lies; that of the bridge may have changed since. */
+  /** The subnet of `address`. The bridge's subnet may have changed since. */
   readonly subnet: string;
   readonly ports: readonly PortMapping[];
 }
 
-/** undefined: it is not one of ours. */
+/** Parses a stored plan. Returns undefined if it is not a valid bridge plan. */
 export function readBridgePlan(plan: unknown): BridgePlan | undefined {
   const { link, address, subnet, ports } = (plan ?? {}) as Partial<BridgePlan>;
   if (typeof link !== 'string' || typeof address !== 'string' || typeof subnet !== 'string') return undefined;

@@ -1,14 +1,14 @@
 /**
- * Which addresses the bridge gets where nobody says it: private ones that this machine does not use yet. Pure.
+ * Chooses an unused private subnet for the bridge when none is configured. Pure.
  *
- * Agents beside each other do not meet: the number of a bridge is its own, and of all ranges each number has some.
+ * Agents on one host do not collide, because each bridge number has its own candidate subnets in each range.
  */
 import { overlap, type Subnet } from './subnet.js';
 
 /** A bridge holds at most 1,023 interfaces, so this is enough for all that it can have. */
 const PREFIX_LENGTH = 22;
 const SUBNET_SIZE = 2 ** (32 - PREFIX_LENGTH);
-/** What other programs like least comes first. */
+/** Private ranges, with those that other software uses least first. */
 const PRIVATE_RANGES: readonly (readonly [first: number, end: number])[] = [
   [0x0a_c8_00_00, 0x0a_ff_00_00], // 10.200 to 10.254
   [0xac_10_00_00, 0xac_20_00_00], // 172.16 to 172.31
@@ -16,7 +16,7 @@ const PRIVATE_RANGES: readonly (readonly [first: number, end: number])[] = [
 ];
 const NUMBERS = 16;
 
-/** `taken`: what leads elsewhere. undefined: all are taken. */
+/** Returns the first candidate that overlaps none of `taken`, or undefined if there is none. */
 export function chooseSubnet(bridgeNumber: number, taken: readonly Subnet[]): Subnet | undefined {
   for (const [begin, end] of PRIVATE_RANGES)
     for (let first = begin + (bridgeNumber % NUMBERS) * SUBNET_SIZE; first < end; first += NUMBERS * SUBNET_SIZE) {

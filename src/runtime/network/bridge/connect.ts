@@ -1,4 +1,4 @@
-/** The pair of interfaces between a container and the bridge. */
+/** Creates and deletes the veth pair between a container and the bridge. */
 import { messageOf } from '../../../base/error.js';
 import type { AttachRequest } from '../network.js';
 import type { BridgePlan } from './bridge-plan.js';
@@ -6,21 +6,24 @@ import { runNetworkTool } from './network-tool.js';
 import type { Bridge } from './open-bridge.js';
 import { addressOf, formatAddress, gatewayOf, parseSubnet } from './subnet.js';
 
-/** One process of this one, whose forks are dear, for two of `ip`: on the machine, then in the container's network. */
+/**
+ * Runs `ip` on the host and then in the container's namespace. One shell does both, because forking the agent is
+ * expensive.
+ */
 const SCRIPT = `printf %s "$1" | ip -batch - && printf %s "$2" | nsenter --net="$3" ip -batch -`;
 
 /** Throws MesoError LAUNCH_FAILED. */
 export async function connect(bridge: Bridge, plan: BridgePlan, request: AttachRequest): Promise<void> {
   const { interfaceName, namespacePath } = request;
   const subnet = parseSubnet(plan.subnet) ?? bridge.subnet;
-  // The same address always has the same hardware address: who still knows the last one finds the next.
+  // Derive the MAC from the IP address, so that ARP caches stay valid when the address is reused.
   const hardware = addressOf(plan.address).toString(16).padStart(8, '0').match(/../g)?.join(':');
-  // Hairpin: with bridge-nf-call-iptables a container that uses a port which it published itself is sent back where it came from.
+  // With bridge-nf-call-iptables, a container needs hairpin mode to reach its own published port.
   const outside = [
     `link add ${plan.link} mtu ${bridge.mtu} master ${bridge.name} up type veth peer name ${interfaceName} mtu ${bridge.mtu} address 02:00:${hardware} netns ${namespacePath}`,
     `link set ${plan.link} type bridge_slave hairpin on`,
   ];
-  // With several networks the first one leads to the rest of the world.
+  // With several networks, the first one has the preferred default route.
   const metric = Number(/\d+$/.exec(interfaceName)?.[0] ?? 0);
   const inside = [
     `link set ${interfaceName} up`,
@@ -31,7 +34,7 @@ export async function connect(bridge: Bridge, plan: BridgePlan, request: AttachR
   await runNetworkTool('sh', ['-c', SCRIPT, 'sh', ...texts, namespacePath]);
 }
 
-/** Does nothing where it is gone already, as after a reboot or with the container's network. */
+/** Deletes the veth pair. Succeeds if a reboot or the removal of the namespace already did. */
 export async function disconnect(link: string): Promise<void> {
   try {
     await runNetworkTool('ip', ['link', 'delete', link]);

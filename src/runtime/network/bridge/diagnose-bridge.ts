@@ -1,4 +1,4 @@
-/** What this machine lacks for the network `bridge`; for people who ask before they need it. */
+/** Checks the prerequisites of the `bridge` network for `mesoctl doctor`. */
 import { messageOf } from '../../../base/error.js';
 import { hasNameServers, needsForwarder } from '../resolver.js';
 import { type BridgeFinding, findDnsBlock, findForwardingBlock } from './firewalls.js';
@@ -10,7 +10,7 @@ const PROGRAMS = [
   ['nsenter', '--version'],
 ] as const;
 
-/** For root: others see no rules. Changes nothing, and never rejects. */
+/** Reports missing tools and blocking firewalls. Needs root to read rules. Changes nothing and never rejects. */
 export async function diagnoseBridge(): Promise<readonly BridgeFinding[]> {
   const tried = await Promise.all(
     PROGRAMS.map(([program, option]) => findFailure(program, runNetworkTool(program, [option]))),

@@ -1,4 +1,4 @@
-/** The addresses of the bridge: those that the operator says, or private ones that this machine does not use, and the same from then on. */
+/** Determines the bridge's subnet: the configured one, or an unused private one that is then persisted. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { MesoError } from '../../../base/error.js';
@@ -6,19 +6,19 @@ import { writeDurably } from '../../../base/system/durable-file.js';
 import { chooseSubnet } from './choose-subnet.js';
 import { contains, formatSubnet, overlap, parseSubnet, type Subnet } from './subnet.js';
 
-/** Routes as wide as this lead to the rest of the world: a narrower one beside them harms nobody. */
+/** Routes with a shorter prefix are treated as default routes, which the bridge may overlap. */
 const WIDE_PREFIX_LENGTH = 4;
 const RESOLVER_FILES = ['/etc/resolv.conf', '/run/systemd/resolve/resolv.conf'];
 const ESTABLISHED = '01';
 
-/** As `ip -j route` tells it: "default", "10.1.0.0/16", "10.1.2.3". */
+/** A route from `ip -j route`. `dst` has forms such as "default", "10.1.0.0/16" and "10.1.2.3". */
 export interface Route {
   readonly dst: string;
   readonly dev: string;
 }
 
 export interface SubnetRequest {
-  /** What the operator wants. */
+  /** The configured subnet, if any. */
   readonly subnet?: Subnet | undefined;
   readonly stateDir: string;
   readonly bridge: { readonly name: string; readonly number: number };
@@ -31,7 +31,7 @@ export async function findSubnet({ subnet, stateDir, bridge, routes }: SubnetReq
     .filter(({ dev }) => dev !== bridge.name)
     .flatMap(({ dst = '', dev }) => ({ range: parseSubnet(dst), dev }));
   if (subnet !== undefined) {
-    // A narrower range within one that leads elsewhere is the operator's to take.
+    // The operator may choose a subnet inside a wider existing route.
     const taken = elsewhere.find(({ range }) => range !== undefined && includes(subnet, range));
     if (taken?.range === undefined) return subnet;
     const route = `${formatSubnet(taken.range)} leads to ${taken.dev}`;
@@ -57,13 +57,19 @@ function includes(outer: Subnet, inner: Subnet): boolean {
   return inner.prefixLength >= outer.prefixLength && contains(outer, inner.first);
 }
 
-/** Whom this machine reaches by its default route, such as its masters and name servers: the bridge would cut it off from them. */
+/**
+ * Returns the host's TCP peers and name servers. An overlapping subnet would make them unreachable, including the
+ * masters.
+ */
 async function readPartners(): Promise<readonly Subnet[]> {
   const [connections = '', ...resolvers] = await Promise.all(['/proc/net/tcp', ...RESOLVER_FILES].map(readText));
   return [...partnersOf(connections), ...resolvers.flatMap(nameserversOf)];
 }
 
-/** Of /proc/net/tcp: "0: 0100007F:1F90 0200000A:C350 01 ...", addresses as the processor has them. */
+/**
+ * Extracts the established peers from /proc/net/tcp. Lines look like "0: 0100007F:1F90 0200000A:C350 01 ...", in host
+ * byte order.
+ */
 export function partnersOf(connections: string): readonly Subnet[] {
   return connections.split('\n').flatMap((line) => {
     const [, , remote = '', state] = line.trim().split(/\s+/);

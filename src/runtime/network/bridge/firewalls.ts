@@ -1,12 +1,12 @@
 /**
- * Firewalls of the machine that drop what it forwards. No rule of ours can allow what another table drops, and other tables are not ours to
- * change: we find them, and say what to type.
+ * Detects host firewalls that drop container traffic and suggests a fix. The agent's rules cannot accept what another
+ * table drops, and it does not modify other tables.
  */
 import { readFile } from 'node:fs/promises';
 import { DNS_FORWARDER_PORT } from './nat-rules.js';
 import { runNetworkTool } from './network-tool.js';
 
-/** What keeps containers from the network, and what to type. */
+/** A problem with container networking and the command that fixes it. */
 export interface BridgeFinding {
   readonly found: string;
   readonly remedy: string;
@@ -19,11 +19,11 @@ interface Chain {
   readonly hook?: string | undefined;
 }
 
-/** Bridges of all agents; each has a table of that name. */
+/** The name prefix of all agents' bridges and nft tables. */
 const BRIDGES = 'mesoctl';
 const FORWARDING_FAMILIES = ['ip', 'inet'];
 
-/** undefined: none, or one that knows our bridges. Throws MesoError LAUNCH_FAILED. */
+/** Finds a firewall that drops forwarded traffic and has no rule for mesoctl bridges. Throws LAUNCH_FAILED. */
 export async function findForwardingBlock(bridge = `${BRIDGES}0`): Promise<BridgeFinding | undefined> {
   for await (const { chain, text } of foreignChains('forward'))
     if (blocksBridges(text, chain.name))
@@ -60,7 +60,10 @@ async function* foreignChains(hook: string): AsyncGenerator<{ readonly chain: Ch
   }
 }
 
-/** `text`: of the chain's whole table, as nft lists it. Who names our bridges in it has taken care of them. */
+/**
+ * Whether a chain drops bridge traffic. `text` is the listing of its table; a table that mentions mesoctl bridges is
+ * assumed to allow them.
+ */
 export function blocksBridges(text: string, chain: string): boolean {
   return !text.includes(`"${BRIDGES}`) && dropsByDefault(rulesOf(text, chain));
 }
@@ -99,7 +102,9 @@ function iptablesDnsRemedy(program: string): string {
     .join(' && ');
 }
 
-/** Each allows both directions: our own table lets in only what is published. */
+/**
+ * Returns a command that allows both directions. The agent's own table restricts inbound traffic to published ports.
+ */
 function remedyFor(bridge: string, text: string, { family, table, name }: Chain): string {
   if (table === 'firewalld')
     return `firewall-cmd --permanent --zone=trusted --add-interface=${bridge} && firewall-cmd --reload`;

@@ -1,6 +1,6 @@
 /**
- * The bridge with its rules, as the agent has them open: made whole again when somebody removed them. A firewall that is loaded anew takes all
- * tables along, and no one tells us.
+ * Monitors the bridge and its rules, and restores them after external changes. A firewall reload removes all nft tables
+ * without notification.
  */
 import { readFile } from 'node:fs/promises';
 import { messageOf } from '../../../base/error.js';
@@ -29,7 +29,7 @@ export class KeptBridge {
 
   private constructor(
     private readonly options: KeptBridgeOptions,
-    /** What containers have of it now. */
+    /** Returns the current allocations on the bridge. */
     private readonly plans: () => readonly BridgePlan[],
     readonly nat: NatTable,
     private readonly dns: DnsForwarder,
@@ -78,7 +78,7 @@ export class KeptBridge {
     }
   }
 
-  /** Puts right what is not there any more. */
+  /** Restores the bridge, its rules and forwarding if any of them is missing. */
   mend(): Promise<void> {
     this.#mending ??= this.#mend().finally(() => {
       this.#mending = undefined;
@@ -123,7 +123,9 @@ export class KeptBridge {
     );
   }
 
-  /** Containers need not wait for it: they reach each other all the same. */
+  /**
+   * Logs a firewall that blocks forwarding. Launches do not wait for this, since containers can still reach each other.
+   */
   async #warnOfFirewalls(): Promise<void> {
     const { logger } = this.options;
     const bridge = this.bridge.name;

@@ -13,38 +13,38 @@ export interface PublishedPort extends PortMapping {
 export interface NatRules {
   /** The bridge's name, which is the table's as well. */
   readonly bridge: string;
-  /** "10.1.2.0/22" */
+  /** The bridge's subnets in CIDR notation. */
   readonly subnets: readonly string[];
   readonly ports: readonly PublishedPort[];
 }
 
-/** What a port of the machine is called in the map of the table. */
+/** Returns the key of a host port in the table's `ports` map. */
 export function keyOf({ protocol, hostPort }: Pick<PortMapping, 'protocol' | 'hostPort'>): string {
   return `${protocol} . ${hostPort}`;
 }
 
-/** What a published port has in the maps of the table. */
+/** Returns the nft map elements of a published port. */
 export function elementsOf(port: PublishedPort): readonly (readonly [map: 'ports' | 'zones', element: string])[] {
   const target = ['ports', `${keyOf(port)} : ${port.address} . ${port.containerPort}`] as const;
   return port.protocol === 'tcp' ? [target] : [target, ['zones', `${port.hostPort} : ${zoneOf(port.address)}`]];
 }
 
-/** Another one for each address of the range, and never that of all other packets. */
+/** Returns a conntrack zone that differs for each address of the subnet and is never the default zone 0. */
 function zoneOf(address: string): number {
   return addressOf(address) % 0xffff || 0xffff;
 }
 
 /**
- * The whole table, in place of the one that is there: at no time there is none, or half of one.
+ * Returns the nft script that replaces the whole table atomically.
  *
- * - zones: the kernel goes on sending datagrams of one sender where the first one went, also when nobody is there any more. Connections are told
- *   apart by zone, and each container has its own, so they begin anew when a port goes to another one.
- * - raw: what a container sends to 127.0.0.1 of the machine by way of the bridge is not for it (`route_localnet` would let it in).
- * - published: from outside, from the machine itself and from containers, each to an address of this machine. DNS queries to the gateway go to
- *   the forwarder, even if a container has published port 53.
- * - leaving: nobody outside knows the way to a container, so its packets leave in the machine's name. So do those to a published port from
- *   the same bridge or from 127.0.0.1: the answer must come by the machine, or nobody would recognise it.
- * - forward: from outside only published ports are reached.
+ * - zones: conntrack keeps sending a UDP flow to its first destination, even after that container is gone. A zone per
+ *   container starts a new flow when a port is reassigned.
+ * - raw: drops packets from containers to the host's loopback addresses, which `route_localnet` would admit.
+ * - published: DNAT for traffic to a host address from outside, the host or containers. DNS queries to the gateway go
+ *   to the forwarder, even if a container has published port 53.
+ * - leaving: masquerades outbound traffic, since other hosts have no route to containers. It also masquerades traffic
+ *   to a published port from the same bridge or 127.0.0.1, whose replies must pass through the host.
+ * - forward: only published ports are reachable from outside.
  */
 export function natTable({ bridge, subnets, ports }: NatRules): string {
   const ranges = subnets.join(', ');

@@ -1,8 +1,8 @@
 /**
- * The nft table of a bridge in the kernel. This is the only one that writes to it, and knows all that belongs there: when somebody else removed
- * it (a firewall that was loaded anew), it is made whole again.
+ * The sole writer of a bridge's nft table. It holds the desired state, so it can rebuild the table after a firewall
+ * reload.
  *
- * Changes that come while others are made share the next call of nft.
+ * Changes that arrive while nft runs are batched into its next invocation.
  */
 import { messageOf } from '../../../base/error.js';
 import type { Logger } from '../../../base/system/logger.js';
@@ -10,7 +10,7 @@ import { elementsOf, keyOf, natTable, type PublishedPort } from './nat-rules.js'
 import { runNetworkTool } from './network-tool.js';
 
 export interface TablePlace {
-  /** The bridge's, and so the table's. */
+  /** The name of both the bridge and its table. */
   readonly name: string;
   readonly subnets: readonly string[];
 }
@@ -18,7 +18,7 @@ export interface TablePlace {
 export class NatTable {
   readonly #ports = new Map<string, PublishedPort>();
   #place: TablePlace = { name: '', subnets: [] };
-  /** What the kernel has is not known to be ours: the whole table is written next. */
+  /** Whether the kernel's table may differ from the desired state and must be rewritten. */
   #isStale = true;
   #lines: string[] = [];
   #running: Promise<void> = Promise.resolve();
@@ -36,7 +36,10 @@ export class NatTable {
     return this.#commit();
   }
 
-  /** From whoever had them: the resources of an agent say whose a port is, and an end may take its time to be cleaned up. */
+  /**
+   * Publishes ports, replacing existing mappings. Resource allocation decides who owns a port, and the previous owner's
+   * cleanup may be pending.
+   */
   publish(ports: readonly PublishedPort[]): Promise<void> {
     if (ports.length === 0) return Promise.resolve();
     for (const port of ports) {
@@ -48,7 +51,7 @@ export class NatTable {
     return this.#commit();
   }
 
-  /** Those that still lead there. */
+  /** Unpublishes those of `ports` that still map to the given address. */
   withdraw(ports: readonly PublishedPort[]): Promise<void> {
     const own = ports.filter((port) => this.#ports.get(keyOf(port))?.address === port.address);
     // The last attempt may have failed.
@@ -87,7 +90,7 @@ export class NatTable {
         this.logger.warn({ bridge: this.#place.name, reason: messageOf(error) }, 'rules of the bridge are made anew');
       }
     }
-    // Unless it fails, or somebody asks for it again meanwhile. What was changed since is in it.
+    // The full table includes all pending changes. A failure or a concurrent `rebuild` marks it stale again.
     this.#isStale = false;
     this.#lines = [];
     const { name, subnets } = this.#place;

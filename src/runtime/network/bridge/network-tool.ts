@@ -1,4 +1,4 @@
-/** Programs of the machine that change its network: `ip` and `nft`. What they say is in the error. */
+/** Runs network tools such as `ip` and `nft`. Errors include their output. */
 import { MesoError } from '../../../base/error.js';
 import { runCommand } from '../../process/run-command.js';
 
@@ -11,7 +11,7 @@ const PACKAGES: Readonly<Record<string, string>> = {
   nsenter: 'util-linux',
 };
 
-/** What it printed. Throws MesoError LAUNCH_FAILED. */
+/** Runs a tool and returns its stdout. Throws LAUNCH_FAILED. */
 export async function runNetworkTool(program: string, args: readonly string[], input?: string): Promise<string> {
   const options = { timeoutMs: TIMEOUT_MS, environment: ENVIRONMENT, input };
   const { exitStatus, stdout, stderr } = await runCommand(program, args, options).catch((error: unknown) => {
@@ -24,13 +24,13 @@ export async function runNetworkTool(program: string, args: readonly string[], i
   });
 }
 
-/** What `ip -j` printed. It prints nothing, or empty objects, where nothing fits. */
+/** Runs `ip -j` and parses the result. For no match, `ip` prints nothing or empty objects. */
 export async function listByIp<T extends object>(args: readonly string[]): Promise<readonly Partial<T>[]> {
   const text = await runNetworkTool('ip', ['-j', ...args]);
   return text.trim() === '' ? [] : (JSON.parse(text) as readonly Partial<T>[]);
 }
 
-/** For who lacks that program, or has another one of its name (busybox). */
+/** Returns the install command for a tool that is missing or incompatible (busybox). */
 export function installationOf(program: string): string {
   return `apt-get install ${PACKAGES[program] ?? program}`;
 }

@@ -1,7 +1,6 @@
 /**
- * The bridge of this agent on the machine: found, or made, with addresses, rules and the settings of the kernel that it needs. It stays when the
- * agent ends, as its containers do. Agents beside each other have one each, told apart by its hardware address, which comes from where
- * the agent keeps its state.
+ * Finds or creates the agent's bridge and configures its addresses, rules and sysctls. Like containers, the bridge
+ * outlives the agent. Each agent on a host recognizes its own bridge by a MAC address derived from its state directory.
  */
 import { createHash } from 'node:crypto';
 import { mkdir, realpath } from 'node:fs/promises';
@@ -17,9 +16,9 @@ const DEFAULT_MTU = 1500;
 const BRIDGE_NAME = /^mesoctl(\d+)$/;
 
 export interface BridgeOptions {
-  /** undefined: private addresses that this machine does not use, and the same ones from then on. */
+  /** The configured subnet. If undefined, an unused private one is chosen and persisted. */
   readonly subnet?: Subnet | undefined;
-  /** A directory for what is to be the same after a reboot. Made if missing. */
+  /** The directory for state that must survive a reboot. Created if missing. */
   readonly stateDir: string;
   readonly logger: Logger;
 }
@@ -27,7 +26,7 @@ export interface BridgeOptions {
 export interface Bridge {
   readonly name: string;
   readonly subnet: Subnet;
-  /** That one, and those that containers still have from before it was changed. */
+  /** The current subnet, and earlier ones that containers still use. */
   readonly subnets: readonly string[];
   readonly mtu: number;
 }
@@ -40,7 +39,10 @@ interface Link {
   readonly master: string;
 }
 
-/** Again for one that is there puts right what others changed. `earlier`: what containers may have of it. Throws MesoError LAUNCH_FAILED. */
+/**
+ * Creates the bridge or repairs the existing one. `earlier` lists allocations that may still be in use. Throws
+ * LAUNCH_FAILED.
+ */
 export async function openBridge(options: BridgeOptions, earlier: readonly BridgePlan[]): Promise<Bridge> {
   const { stateDir, logger } = options;
   await mkdir(stateDir, { recursive: true, mode: 0o700 });
@@ -55,7 +57,7 @@ export async function openBridge(options: BridgeOptions, earlier: readonly Bridg
   const subnet = await findSubnet({ subnet: options.subnet, stateDir, bridge: { name, number }, routes });
   const outside = routes.find(({ dst }) => dst === 'default')?.dev;
   const mtu = links.find(({ ifname }) => ifname === outside)?.mtu ?? DEFAULT_MTU;
-  // Containers that are gone, as after a reboot, need none, and their addresses may be somebody else's now.
+  // Skip containers that are gone, as after a reboot: their subnets may now be used elsewhere.
   const alive = earlier.filter(({ link }) => links.some(({ ifname }) => ifname === link));
   const lost = links.filter(({ ifname, master }) => master !== name && alive.some(({ link }) => link === ifname));
   const subnets = [...new Set([formatSubnet(subnet), ...alive.map((plan) => plan.subnet)])];
@@ -72,7 +74,7 @@ export async function openBridge(options: BridgeOptions, earlier: readonly Bridg
   return { name, subnet, subnets, mtu };
 }
 
-/** Locally administered, so no card has it. */
+/** Derives a locally administered MAC address, which cannot collide with a physical card. */
 function hardwareAddressOf(stateDir: string): string {
   const hash = createHash('sha256').update(stateDir).digest();
   return ['02', ...[...hash.subarray(0, 5)].map((byte) => byte.toString(16).padStart(2, '0'))].join(':');
@@ -87,7 +89,7 @@ async function addBridge(address: string, links: readonly Partial<Link>[]): Prom
       await runNetworkTool('ip', ['link', 'add', name, 'address', address, 'type', 'bridge']);
       return name;
     } catch (error) {
-      // Another agent was quicker.
+      // Another agent took this name first.
       if (!messageOf(error).includes('File exists')) throw error;
     }
   }

@@ -1,4 +1,7 @@
-/** Who else on this machine has a port that a container publishes: both would believe to have it, and one of them would hear nothing. */
+/**
+ * Detects published ports that another process or agent on the host already uses. One of the two would silently receive
+ * no traffic.
+ */
 import { readFile } from 'node:fs/promises';
 import { MesoError, messageOf } from '../../../base/error.js';
 import { isPortInUse } from '../../../net/port-use.js';
@@ -6,7 +9,10 @@ import type { PortMapping } from '../network.js';
 import { keyOf } from './nat-rules.js';
 import { runNetworkTool } from './network-tool.js';
 
-/** Once they are published: of two agents at least one sees the other. Throws MesoError LAUNCH_FAILED. */
+/**
+ * Throws LAUNCH_FAILED on a port conflict. Call it after publishing, so that at least one of two racing agents sees the
+ * other.
+ */
 export async function checkRivals(bridge: string, ports: readonly PortMapping[]): Promise<void> {
   if (ports.length === 0) return;
   const devices = await readFile('/proc/net/dev', 'utf8');

@@ -2,7 +2,7 @@
 import { isIpAddress } from '../../../net/ip.js';
 
 export interface Subnet {
-  /** The address of the range itself. */
+  /** The network address. */
   readonly first: number;
   readonly prefixLength: number;
 }
@@ -13,7 +13,7 @@ export function isIpv4(text: string): boolean {
   return isIpAddress(text) && !text.includes(':');
 }
 
-/** Of valid text only. */
+/** Converts an IPv4 address to a number. `text` must be valid. */
 export function addressOf(text: string): number {
   return text.split('.').reduce((address, part) => address * 256 + Number(part), 0);
 }
@@ -22,7 +22,7 @@ export function formatAddress(address: number): string {
   return [24, 16, 8, 0].map((shift) => (address >>> shift) & 255).join('.');
 }
 
-/** "10.1.2.0/24"; an address alone is a range of one. undefined: it is none, or has bits set beyond its prefix. */
+/** Parses CIDR notation; a bare address is a /32. Returns undefined if it is invalid or has host bits set. */
 export function parseSubnet(text: string): Subnet | undefined {
   const [address = '', length = `${ADDRESS_BITS}`, ...rest] = text.split('/');
   const prefixLength = /^\d{1,2}$/.test(length) ? Number(length) : Number.NaN;
@@ -47,17 +47,20 @@ export function overlap(one: Subnet, other: Subnet): boolean {
   return contains(one, other.first) || contains(other, one.first);
 }
 
-/** The machine's own address in it, by which containers reach everything else. */
+/** Returns the host's address in the subnet, which is the containers' gateway. */
 export function gatewayOf(subnet: Subnet): number {
   return subnet.first + 1;
 }
 
-/** The first one is the range's own, the last one that of all in it. */
+/** Whether an address is assignable: in the subnet, and not its network, gateway or broadcast address. */
 export function isForContainers(subnet: Subnet, address: number): boolean {
   return address > gatewayOf(subnet) && address < subnet.first + sizeOf(subnet) - 1;
 }
 
-/** The next free one after `last`, round and round: who knew the one before it forgets it before it is somebody else's. */
+/**
+ * Returns the next free address after `last`. Round-robin allocation lets stale references expire before an address is
+ * reused.
+ */
 export function nextAddress(subnet: Subnet, last: number, taken: ReadonlySet<number>): number | undefined {
   const lowest = gatewayOf(subnet) + 1;
   let address = last;

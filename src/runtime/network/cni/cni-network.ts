@@ -1,6 +1,6 @@
 /**
- * A network that plugins make. What they are told is settled once, in `plan`, and kept: they undo with the same words, whatever the operator
- * changed since.
+ * A network implemented by CNI plugins. Their input is computed once in `plan` and persisted, so DEL gets the same
+ * configuration as ADD even if the file has changed.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { MesoError, messageOf } from '../../../base/error.js';
@@ -14,26 +14,29 @@ import type { PluginCall, Plugins } from './plugins.js';
 import { readResult } from './result.js';
 import { chooseVersion, isOlder } from './versions.js';
 
-/** As it is written down. */
+/** The persisted plugin configuration of one interface. */
 interface CniPlan {
   readonly cniVersion: string;
   readonly isCheckDisabled: boolean;
-  /** What each is told, in the order of the chain. */
+  /** The input of each plugin, in chain order. */
   readonly plugins: readonly PluginConfiguration[];
 }
 
-/** From here on plugins are told what was made when they undo it, and can look whether it is still there. */
+/** The first CNI version that has CHECK and passes `prevResult` to DEL. */
 const FIRST_WITH_CHECK = '0.4.0';
-/** Before plugins that said "later" are asked again. */
+/** Delays between retries after a transient plugin error. */
 const PAUSES_MS = [250, 1000, 3000];
 /** The first containers of a machine race to create the iptables chains that they share. portmap reports that with no error code of its own. */
 const LOST_RACE_FOR_CHAIN = /CHAIN_USER_ADD failed \(File exists\)/;
 
 export class CniNetwork implements Network {
-  /** One at a time: nobody waits for them, and an agent that starts has many. */
+  /** Serializes CHECK calls. They are not urgent, and recovery issues many. */
   readonly #checks = new Slots(1);
 
-  /** `configuration` undefined: the operator took it away; it only detaches. `slots`: so many containers at a time. */
+  /**
+   * Without `configuration`, which may have been removed, the network cannot attach new containers. `slots` limits
+   * concurrent operations.
+   */
   constructor(
     readonly name: string,
     private readonly configuration: NetworkConfiguration | undefined,
@@ -63,7 +66,7 @@ export class CniNetwork implements Network {
           return await add();
         } catch (error) {
           if (!isPassing(error)) throw error;
-          // Nobody adds again what was not deleted.
+          // CNI requires a DEL before ADD is repeated.
           await this.#delete(request, planOf(plan), undefined);
           await delay(pause, undefined, { signal: request.signal });
         }
@@ -73,7 +76,10 @@ export class CniNetwork implements Network {
     return inTurn(this.slots, attachPatiently, request.signal);
   }
 
-  /** Throws with what is no longer as `attach` left it. Says nothing of plugins that cannot look. */
+  /**
+   * Runs CHECK and throws if the interface has changed since `attach`. Does nothing if CHECK is unsupported or
+   * disabled.
+   */
   check(request: InterfaceRequest, plan: unknown, result: unknown): Promise<void> {
     const { cniVersion, isCheckDisabled, plugins } = planOf(plan);
     if (isCheckDisabled || isOlder(cniVersion, FIRST_WITH_CHECK)) return Promise.resolve();
@@ -99,7 +105,7 @@ export class CniNetwork implements Network {
     return { ...attached, result, ...(plugins.some(isAgentLocal) && { isAgentLocal: true }) };
   }
 
-  /** All are told, also when one fails: what the others made goes. */
+  /** Runs DEL on all plugins in reverse order, even if one fails. */
   async #delete(request: InterfaceRequest, { cniVersion, plugins }: CniPlan, result: unknown): Promise<void> {
     const previous = isOlder(cniVersion, FIRST_WITH_CHECK) ? undefined : result;
     const failures: unknown[] = [];
@@ -152,7 +158,10 @@ async function inTurn<T>(slots: Slots, work: () => Promise<T>, signal?: AbortSig
   }
 }
 
-/** Before 1.2, portmap misses the rules of IPv6 of a container that has no such address, and those of IPv4 likewise. */
+/**
+ * Detects a false CHECK failure: portmap before 1.2 expects rules for an IP family in which the container has no
+ * address.
+ */
 function isMistaken(error: unknown, result: unknown): boolean {
   const version = Number(/could not check ipv([46]) dnat/.exec(messageOf(error))?.[1] ?? 0);
   return version !== 0 && !(readResult(result)?.addresses ?? []).some((address) => address.version === version);
@@ -162,12 +171,12 @@ function isPassing(error: unknown): boolean {
   return error instanceof MesoError && (error.details.isPassing === true || LOST_RACE_FOR_CHAIN.test(error.message));
 }
 
-/** Of one that was lost nothing can be undone. */
+/** Parses a stored plan. An unreadable plan becomes an empty one, so nothing is undone. */
 function planOf(plan: unknown): CniPlan {
   return parsePlan(plan) ?? { cniVersion: '', isCheckDisabled: true, plugins: [] };
 }
 
-/** undefined: it is none of ours. */
+/** Parses a stored plan. Returns undefined if it is not a CNI plan. */
 export function parsePlan(plan: unknown): CniPlan | undefined {
   if (!isFields(plan) || typeof plan.cniVersion !== 'string' || !Array.isArray(plan.plugins)) return undefined;
   const isWhole = plan.plugins.every((plugin) => isFields(plugin) && typeof plugin.type === 'string');

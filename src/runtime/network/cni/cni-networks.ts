@@ -15,18 +15,18 @@ export interface CniOptions {
 }
 
 export interface CniNetworks extends Networks {
-  /** Files of the directory that make no network. */
+  /** Returns the errors of invalid configuration files. */
   faults(): Promise<readonly ConfigurationFault[]>;
 }
 
-/** More at once only wait for each other: plugins take turns at iptables and at lists of addresses. */
+/** Concurrency limit per network. More would not help, because plugins contend for iptables and IPAM locks. */
 const CONTAINERS_AT_ONCE = 16;
 
-/** `find` throws LAUNCH_FAILED for a network whose file has a fault. */
+/** Returns the configured CNI networks. `find` throws LAUNCH_FAILED if the network's file is invalid. */
 export function cniNetworks({ pluginDirs, configDir, logger }: CniOptions): CniNetworks {
   const plugins = new Plugins(pluginDirs);
   const slots = new Map<string, Slots>();
-  /** One of each name, since all of an earlier agent are told to it together. */
+  /** Networks for stored plans. One instance per name lets `recover` receive all its interfaces together. */
   const earlier = new Map<string, Network>();
   let told: ReadonlySet<string> = new Set();
 

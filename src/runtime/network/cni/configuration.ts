@@ -1,22 +1,22 @@
-/** What a file of an operator says of a network, in either form: one plugin, or a chain of them. Pure. */
+/** Parses a CNI network configuration with a single plugin or a plugin list. Pure. */
 import { type Rejection, reject } from '../../../base/rejection.js';
 import { withoutPortMapper } from './mesos-port-mapper.js';
 import { type Fields, isFields, type PluginConfiguration, programsOf } from './plugin-configuration.js';
 
 export interface NetworkConfiguration {
   readonly name: string;
-  /** Of the protocol, as the operator named them. */
+  /** The CNI versions that the file names. */
   readonly versions: readonly string[];
   readonly plugins: readonly PluginConfiguration[];
   readonly isCheckDisabled: boolean;
 }
 
-/** Where plugins find what the task asked for. */
+/** The key in `args` under which plugins receive the task's `NetworkInfo`. */
 export const MESOS_ARGS = 'org.apache.mesos';
 
 const NETWORK_NAME = /^[A-Za-z0-9][A-Za-z0-9_.-]*$/;
 
-/** `fields`: the JSON of a file. */
+/** Validates the parsed JSON of a configuration file. */
 export function parseConfiguration(fields: unknown): NetworkConfiguration | Rejection {
   if (!isFields(fields)) return invalid('it is no JSON object');
   const { name, plugins: written = [fields] } = fields;

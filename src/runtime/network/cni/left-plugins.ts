@@ -1,6 +1,6 @@
 /**
- * Plugins that an agent left running because it was killed: they would go on making what the next agent takes away. They are known by what they
- * were told; what they started in turn, such as a server of names, is left alone.
+ * Kills CNI plugins orphaned by an agent crash, which would race with the cleanup. They are identified by their
+ * environment. Daemons that they started, such as a DNS server, are left running.
  */
 import { readdir, readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
@@ -12,7 +12,7 @@ const WAIT_MS = 20;
 const READ_AT_ONCE = 32;
 const VARIABLE = 'CNI_CONTAINERID=';
 
-/** Ends those that work for these containers. Gives up after some seconds on what the kernel does not let go. */
+/** Kills the plugins that run for these containers. Gives up after a few seconds on unkillable processes. */
 export async function endLeftPlugins(containerIds: ReadonlySet<string>, directories: readonly string[]): Promise<void> {
   for (let waits = 0; waits < MOST_WAITS; waits += 1) {
     const pids = await findPlugins(containerIds, directories);
@@ -30,7 +30,7 @@ async function findPlugins(containerIds: ReadonlySet<string>, directories: reado
       pids.slice(at, at + READ_AT_ONCE).map(async (pid) => {
         const containerId = (await readWords(pid, 'environ')).find((variable) => variable.startsWith(VARIABLE));
         if (containerId === undefined || !containerIds.has(containerId.slice(VARIABLE.length))) return;
-        // A script comes after the program that reads it, and a word for that.
+        // A script's path follows its interpreter and an optional interpreter argument.
         const program = (await readWords(pid, 'cmdline')).slice(0, 3);
         if (program.some((word) => directories.includes(dirname(word)))) found.push(pid);
       }),
@@ -38,7 +38,7 @@ async function findPlugins(containerIds: ReadonlySet<string>, directories: reado
   return found;
 }
 
-/** None of a process that has ended. */
+/** Reads a NUL-separated /proc file, which is treated as empty if the process has exited. */
 async function readWords(pid: number, file: string): Promise<readonly string[]> {
   return (await readFile(`/proc/${pid}/${file}`, 'utf8').catch(() => '')).split('\0');
 }

@@ -1,12 +1,14 @@
 /**
- * Mesos came with a plugin that maps ports around another one. Who has such networks keeps the files: the other plugin and `portmap` do the same.
- * Pure.
+ * Translates `mesos-cni-port-mapper` configurations into the delegate plugin followed by `portmap`, so that existing
+ * files keep working. Pure.
  */
 import type { PluginConfiguration } from './plugin-configuration.js';
 
 const PORT_MAPPER = 'mesos-cni-port-mapper';
 
-/** Others are returned as they are. The names of its chains in iptables become those of `portmap`. */
+/**
+ * Expands a Mesos port mapper and returns other plugins unchanged. The iptables chain names become those of `portmap`.
+ */
 export function withoutPortMapper(plugin: PluginConfiguration): readonly unknown[] {
   if (plugin.type !== PORT_MAPPER) return [plugin];
   const { delegate, excludeDevices = [] } = plugin;

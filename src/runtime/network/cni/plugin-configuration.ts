@@ -1,11 +1,11 @@
-/** What a plugin is told, as JSON. Pure. */
+/** The JSON configuration of a CNI plugin. Pure. */
 
 export type Fields = Readonly<Record<string, unknown>>;
 
-/** All but `type` is between the operator and the plugin. */
+/** A plugin's configuration. Fields other than `type` are plugin-specific. */
 export type PluginConfiguration = Fields & { readonly type: string };
 
-/** All programs that it needs: itself, and who gives addresses. */
+/** Returns the executables that a plugin needs: itself and its IPAM plugin. */
 export function programsOf({ type, ipam }: PluginConfiguration): readonly string[] {
   return isFields(ipam) && typeof ipam.type === 'string' && ipam.type !== '' ? [type, ipam.type] : [type];
 }
@@ -14,7 +14,7 @@ export function isFields(value: unknown): value is Fields {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** undefined: it is none. */
+/** Parses JSON, or returns undefined if it is invalid. */
 export function readJson(text: string): unknown {
   try {
     return JSON.parse(text);

@@ -1,4 +1,4 @@
-/** What each plugin of a network is told of a container, beside what the operator wrote. Pure. */
+/** Builds each plugin's input by adding container-specific fields to its configuration. Pure. */
 import * as mesos from '../../../wire/gen/mesos.js';
 import { encodeJson } from '../../../wire/json.js';
 import type { AttachedInterface, AttachRequest } from '../network.js';
@@ -30,7 +30,10 @@ export function canMapPorts({ plugins }: NetworkConfiguration): boolean {
   return plugins.some((plugin) => hasCapability(plugin, 'portMappings'));
 }
 
-/** What the task asked for and did not get, in words. IPv4 is what a request says that leaves it open. */
+/**
+ * Describes a requested address that was not assigned, if any. A request for IPv4 is not enforced, because that is the
+ * protocol's default value.
+ */
 export function missingAddress(
   { ip_addresses: wanted = [] }: mesos.NetworkInfo,
   given: AttachedInterface['addresses'],
@@ -43,7 +46,7 @@ export function missingAddress(
   return missing && (missing.ip_address ? `the address ${missing.ip_address}` : 'an address of IPv6');
 }
 
-/** Without the length of a prefix; an address of IPv6 can be written in many ways. */
+/** Strips the prefix length and canonicalizes IPv6 notation. */
 function plainly(text: string): string {
   const address = text.replace(/\/.*$/, '');
   const url = `http://[${address}]`;
@@ -54,7 +57,7 @@ function wantedAddresses({ ip_addresses: wanted = [] }: mesos.NetworkInfo): read
   return wanted.flatMap(({ ip_address: address = '' }) => (address === '' ? [] : [address]));
 }
 
-/** Only what a plugin says it can do. */
+/** Builds `runtimeConfig` for the capabilities that the plugin declares. */
 function runtimeConfigOf(
   plugin: PluginConfiguration,
   portMappings: AttachRequest['portMappings'],

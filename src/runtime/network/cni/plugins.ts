@@ -1,4 +1,4 @@
-/** The programs that make and remove interfaces: where they are, which versions of the protocol they speak, and what they say. */
+/** Locates and runs CNI plugins, and queries the versions that they support. */
 import { constants } from 'node:fs';
 import { access, stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
@@ -11,18 +11,18 @@ import { KNOWN_VERSIONS } from './versions.js';
 
 export interface PluginCall extends InterfaceRequest {
   readonly command: 'ADD' | 'CHECK' | 'DEL';
-  /** Ends the plugin. */
+  /** Kills the plugin when aborted. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** DHCP may take that long. */
+/** Timeout of a plugin call, long enough for DHCP. */
 const TIMEOUT_MS = 60_000;
 const VERSION_TIMEOUT_MS = 10_000;
 const MOST_WORDS = 1000;
-/** What plugins want to be told before they say what they are. */
+/** Placeholder variables that plugins require even for VERSION. */
 const NOBODY = { CNI_CONTAINERID: 'none', CNI_NETNS: 'none', CNI_IFNAME: 'none' };
 const TRY_AGAIN = 11;
-/** For plugins that give a number only. */
+/** Messages for CNI error codes, used if the plugin provides none. */
 const MEANINGS: Readonly<Record<number, string>> = {
   1: 'it does not speak this version of CNI',
   2: 'it does not know a field of its configuration',
@@ -35,12 +35,12 @@ const MEANINGS: Readonly<Record<number, string>> = {
 };
 
 export class Plugins {
-  /** By path and time of the file: asked once, until somebody installs another one. */
+  /** Cached VERSION results, keyed by path, mtime and size so that a replaced plugin is queried again. */
   readonly #versions = new Map<string, Promise<readonly string[] | undefined>>();
 
   readonly directories: readonly string[];
 
-  /** `directories`: the first one that has a plugin counts. */
+  /** `directories` are searched in order. */
   constructor(directories: readonly string[]) {
     this.directories = directories.map((directory) => resolve(directory));
   }
@@ -53,7 +53,7 @@ export class Plugins {
     return undefined;
   }
 
-  /** undefined: it does not say. */
+  /** Returns the CNI versions that a plugin supports, or undefined if it does not report them. */
   async versionsOf(type: string): Promise<readonly string[] | undefined> {
     const path = await this.#require(type);
     const { mtimeMs, size } = await stat(path);
@@ -63,7 +63,10 @@ export class Plugins {
     return versions;
   }
 
-  /** What it printed, as JSON. Throws LAUNCH_FAILED with what it said; `details.isPassing`: it may do it soon. */
+  /**
+   * Runs a plugin and returns its parsed output. Throws LAUNCH_FAILED with its message; `details.isPassing` marks a
+   * transient error.
+   */
   async call(call: PluginCall, input: PluginConfiguration): Promise<unknown> {
     const path = await this.#require(input.type);
     const environment = {
@@ -108,7 +111,7 @@ export class Plugins {
     signal?: AbortSignal,
   ): Promise<CommandResult> {
     return runCommand(path, [], {
-      // They run iptables, sysctl and others.
+      // Plugins need PATH to run iptables, sysctl and other tools.
       environment: { ...environment, CNI_PATH: this.directories.join(':'), PATH: SEARCH_PATH },
       input: JSON.stringify(input),
       timeoutMs,

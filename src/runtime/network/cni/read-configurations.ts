@@ -1,4 +1,6 @@
-/** The directory in which an operator puts networks. Read whenever somebody asks: it is small, and what changes there counts at once. */
+/**
+ * Reads the CNI configuration directory. It is small and is read on every lookup, so changes take effect immediately.
+ */
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf } from '../../../base/error.js';
@@ -9,10 +11,10 @@ import { type NetworkConfiguration, parseConfiguration } from './configuration.j
 import { isFields, programsOf } from './plugin-configuration.js';
 import type { Plugins } from './plugins.js';
 
-/** A file that makes no network. */
+/** An error in a CNI configuration file. */
 export interface ConfigurationFault {
   readonly path: string;
-  /** Of the network, if it can be read. */
+  /** The network's name, if it could be read. */
   readonly name?: string | undefined;
   readonly message: string;
 }
@@ -31,7 +33,7 @@ export async function readConfigurations(directory: string, plugins: Plugins): P
     faults.push({ path: directory, message: messageOf(error) });
     return [];
   });
-  // In the order of their names: the first one with a name has it.
+  // Files are sorted by name, and the first definition of a network wins.
   for (const path of files) {
     const read = await readNetwork(path, plugins);
     if ('message' in read) faults.push({ path, ...read });
@@ -41,7 +43,7 @@ export async function readConfigurations(directory: string, plugins: Plugins): P
   return { networks, faults };
 }
 
-/** Whatever they are called, but for those that editors and others hide or keep as the last version. */
+/** Lists regular files with any extension, except hidden files and editor backups. */
 async function listFiles(directory: string): Promise<readonly string[]> {
   const names = (await readdir(directory)).filter((name) => !/^\.|~$/.test(name)).sort();
   const paths = names.map((name) => join(directory, name));
@@ -74,7 +76,10 @@ async function readNetwork(
   }
 }
 
-/** Plugins get numbers as the engine reads them; the other parser is for what it says of faults. */
+/**
+ * Parses with `JSON.parse`, which determines the numbers that plugins get. The second parser only gives better error
+ * messages.
+ */
 function parseWritten(text: string): unknown {
   try {
     return JSON.parse(text);

@@ -1,9 +1,9 @@
-/** What plugins say of an interface that they made, in the forms of all versions of the protocol. Pure. */
+/** Parses plugin results of all CNI versions. Pure. */
 import { isIpAddress } from '../../../net/ip.js';
 import type { AttachedInterface, NameServers } from '../network.js';
 import { isFields } from './plugin-configuration.js';
 
-/** undefined: it is no result. */
+/** Extracts addresses and DNS settings. Returns undefined if the result is invalid. */
 export function readResult(result: unknown): Omit<AttachedInterface, 'result'> | undefined {
   if (!isFields(result)) return undefined;
   const { dns, interfaces, ip4, ip6, ips } = result;
@@ -17,14 +17,14 @@ export function readResult(result: unknown): Omit<AttachedInterface, 'result'> |
   };
 }
 
-/** Plugins also tell the addresses that they gave to the machine, such as that of a bridge. */
+/** Whether an address belongs to the container. Results also list host addresses, such as that of a bridge. */
 function isInContainer(ip: unknown, interfaces: unknown): boolean {
   if (!isFields(ip) || typeof ip.interface !== 'number' || !Array.isArray(interfaces)) return true;
   const place: unknown = interfaces[ip.interface];
   return !isFields(place) || (typeof place.sandbox === 'string' && place.sandbox !== '');
 }
 
-/** Without a server to ask, the rest is of no use. */
+/** Returns the DNS settings, or undefined if they contain no name server. */
 function readNameServers(dns: unknown): NameServers | undefined {
   if (!isFields(dns)) return undefined;
   const [nameservers, search, options] = [dns.nameservers, dns.search, dns.options].map(readTexts);

@@ -1,19 +1,20 @@
-/** Versions of the protocol between agent and plugins: which one a network speaks. Pure. */
+/** Negotiates the CNI version of a network. Pure. */
 
-/** Results of all of them are read (result.ts), in rising order. */
+/** The versions that result.ts can parse, in ascending order. */
 export const KNOWN_VERSIONS = ['0.1.0', '0.2.0', '0.3.0', '0.3.1', '0.4.0', '1.0.0', '1.1.0'] as const;
 type Version = (typeof KNOWN_VERSIONS)[number];
 
 /**
- * The newest that all plugins speak, and no newer than the operator named. `supported`: of each plugin; undefined: it does not say, so it is
- * taken at the operator's word. undefined: they have none in common.
+ * Returns the newest version that all plugins support and that does not exceed the configured ones, or undefined if
+ * there is none. An undefined element of `supported` is a plugin that reports no versions; it is assumed to support the
+ * configured one.
  */
 export function chooseVersion(
   named: readonly string[],
   supported: readonly (readonly string[] | undefined)[],
 ): Version | undefined {
   const isSilent = supported.includes(undefined);
-  // Who names none has the newest, unless plugins are so old that they cannot be asked.
+  // Without a configured version, allow the newest, unless a plugin is too old to answer VERSION.
   const bounds = named.length > 0 ? named : [isSilent ? KNOWN_VERSIONS[0] : KNOWN_VERSIONS[KNOWN_VERSIONS.length - 1]];
   const isAllowed = (version: Version) => bounds.some((bound) => bound !== undefined && !isOlder(bound, version));
   return KNOWN_VERSIONS.findLast(
