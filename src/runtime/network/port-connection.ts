@@ -1,6 +1,6 @@
 /**
- * Connections to ports of a container that has a network of its own, by way of its supervisor, which is in there (supervisor/ports.h). They behave as
- * one made by `dial` does: `connect`, or an error with the system's code.
+ * Connects to a port in a container's network namespace through the supervisor, which runs inside it
+ * (supervisor/ports.h). Like a socket from `dial`, a connection emits `connect` or a system error.
  */
 import { existsSync } from 'node:fs';
 import type { Socket } from 'node:net';
@@ -18,14 +18,14 @@ export function hasOwnNetwork(recordDir: string): boolean {
   return existsSync(join(recordDir, SOCKET_NAME));
 }
 
-/** `host`: 127.0.0.1 or ::1. */
+/** A proxied TCP connection to 127.0.0.1 or ::1 inside a container. */
 export class PortConnection extends Duplex {
-  /** undefined: nobody is there yet to take connections. */
+  /** The socket to the supervisor. Undefined until `recordDir` resolves. */
   #socket: Socket | undefined;
-  /** What came before it was known whether there is a connection; undefined: there is. */
+  /** Bytes of the supervisor's connect result received so far. Undefined once connected. */
   #begun: Buffer | undefined = Buffer.alloc(0);
 
-  /** `recordDir`: where the way to that network begins, or will. */
+  /** `recordDir` is the directory that contains the supervisor's `ports` socket. */
   constructor(
     recordDir: string | Promise<string>,
     private readonly target: Address,
@@ -43,7 +43,7 @@ export class PortConnection extends Duplex {
     this.#socket?.resume();
   }
 
-  /** Held back until somebody is there to take it: why nobody is would be lost in a failure to write. */
+  /** Delays writes until connected, so that a write error cannot mask the connect error. */
   override _write(chunk: Buffer, _encoding: BufferEncoding, done: (error?: Error | null) => void): void {
     if (this.#begun === undefined) this.#socket?.write(chunk, done);
     else this.once('connect', () => this.#socket?.write(chunk, done));
@@ -75,7 +75,7 @@ export class PortConnection extends Duplex {
       return;
     }
     this.push(null);
-    // So that it is told of although nobody reads.
+    // This makes the stream emit `end` even without a reader.
     this.read(0);
   }
 
@@ -100,7 +100,7 @@ export class PortConnection extends Duplex {
   }
 }
 
-/** As Node says it of its own connections. */
+/** Builds a connect error in Node's format. */
 function refusal(errno: number, { host: address, port }: Address): Error {
   const code = getSystemErrorName(-errno);
   return Object.assign(new Error(`connect ${code} ${address}:${port}`), { code, address, port });

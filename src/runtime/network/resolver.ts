@@ -7,13 +7,16 @@ import { isIpAddress } from '../../net/ip.js';
 import type { AttachedInterface, NameServers } from './network.js';
 
 const MACHINE = '/etc/resolv.conf';
-/** Where systemd-resolved says whom it asks itself. */
+/** The file in which systemd-resolved lists its upstream servers. */
 const BEHIND_SYSTEMD = '/run/systemd/resolve/resolv.conf';
 const PATHS = [MACHINE, BEHIND_SYSTEMD];
 const LOCAL_SERVER = /^\s*nameserver\s+(127\.|(::1|0\.0\.0\.0)(\s|$))/;
 const SERVER = /^\s*nameserver\s/m;
 
-/** undefined: the machine has none. `paths`: the machine's file, then the files to use if that names no reachable server. */
+/**
+ * Returns a container's resolv.conf, or undefined if neither its networks nor the host provide one. `paths` lists the
+ * host's file, then fallbacks for when it has no reachable server.
+ */
 export async function resolverOf(
   interfaces: readonly Pick<AttachedInterface, 'dns' | 'dnsForwarder'>[],
   paths: readonly string[] = PATHS,
@@ -54,7 +57,7 @@ export async function hasNameServers(paths: readonly string[] = PATHS): Promise<
   return SERVER.test((await readReachable(paths)) ?? '');
 }
 
-/** The first of these files that names a server which others can ask; else the first one, without any. */
+/** Returns the first file with a reachable name server, or else the first file. Loopback servers are removed. */
 export async function readReachable(paths: readonly string[]): Promise<string | undefined> {
   const texts = await Promise.all(paths.map((path) => readFile(path, 'utf8').catch(() => undefined)));
   const reachable = texts.map((text) => text && withoutLocal(text));
@@ -68,7 +71,7 @@ function withoutLocal(text: string): string {
     .join('\n');
 }
 
-/** Of several networks all that they say, as in Mesos; of domains there can be one. */
+/** Merges the DNS settings of all networks, as Mesos does. Only the first domain is used. */
 function textOf(networks: readonly NameServers[]): string {
   const all = (part: 'nameservers' | 'options' | 'search') => [...new Set(networks.flatMap((dns) => dns[part]))];
   const domain = networks.find((dns) => dns.domain !== undefined && dns.domain !== '')?.domain;

@@ -1,10 +1,10 @@
-/** What went over the interfaces of a container. Pure. */
+/** Network traffic counters of a container. Pure. */
 import type * as mesos from '../../wire/gen/mesos.js';
 
-/** Of /proc/PID/net/dev: columns of what came in, then as many of what went out. */
+/** Columns per direction in /proc/PID/net/dev. Receive columns come first. */
 const COLUMNS = 8;
 
-/** All but loopback, which leads nowhere. */
+/** Sums the counters of all interfaces except loopback. */
 export function trafficOf(netDev: string): Partial<mesos.ResourceStatistics> {
   const rows = netDev.split('\n').flatMap((line): (readonly number[])[] => {
     const [name, counters] = line.split(':');

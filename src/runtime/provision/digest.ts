@@ -1,4 +1,4 @@
-/** What images call their parts by: the SHA-256 of the bytes. */
+/** SHA-256 digests, which identify manifests, configurations and layers. */
 import { createHash } from 'node:crypto';
 
 export function digestOf(bytes: Buffer): string {
@@ -7,7 +7,7 @@ export function digestOf(bytes: Buffer): string {
   return sum.take();
 }
 
-/** Of bytes as they come. */
+/** Computes a digest incrementally. */
 export class DigestSum {
   readonly #hash = createHash('sha256');
 
@@ -15,7 +15,7 @@ export class DigestSum {
     this.#hash.update(bytes);
   }
 
-  /** Once, after the last of them: `sha256:...`. */
+  /** Returns the digest as `sha256:...`. Call it once, after the last `add`. */
   take(): string {
     return `sha256:${this.#hash.digest('hex')}`;
   }

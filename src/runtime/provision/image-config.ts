@@ -1,8 +1,8 @@
-/** What the configuration of an image says of the programs in it. Anybody may have written it: what makes no sense there says nothing. Pure. */
+/** Extracts runtime settings from an untrusted image configuration. Malformed fields are ignored. Pure. */
 import { ImageFailure } from './image-source.js';
 import type { ImageDeclarations, ImageHealthCheck, ImageRuntime } from './images.js';
 
-/** The kernel takes no more than that for the arguments and the environment of a program, by default. */
+/** The kernel's default size limit for a program's arguments and environment. */
 const MAX_CHARS = 2 << 20;
 const NS_PER_SECOND = 1e9;
 
@@ -13,7 +13,7 @@ export interface ImageConfig {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Of bytes that are JSON. Throws ImageFailure. */
+/** Parses an image configuration, which must be valid JSON. Throws ImageFailure. */
 export function readImageConfig(bytes: Buffer): ImageConfig {
   const { config, created } = fieldsOf(JSON.parse(bytes.toString('utf8')));
   const { Cmd, Entrypoint, Env, WorkingDir } = fieldsOf(config);
@@ -64,13 +64,13 @@ function fieldsOf(value: unknown): Fields {
   return typeof value === 'object' && value !== null ? (value as Fields) : {};
 }
 
-/** An empty list is as good as none. */
+/** Returns the value if it is a non-empty list of strings. */
 function wordsOf(value: unknown): readonly string[] | undefined {
   const isList = Array.isArray(value) && value.length > 0 && value.every((word) => typeof word === 'string');
   return isList ? value : undefined;
 }
 
-/** Entries without `=` say nothing, as in Mesos. */
+/** Parses NAME=VALUE entries. Those without `=` are ignored, as in Mesos. */
 export function environmentOf(entries: readonly string[]): Readonly<Record<string, string>> {
   return Object.fromEntries(
     entries.flatMap((entry) => {

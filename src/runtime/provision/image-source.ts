@@ -1,6 +1,6 @@
 /**
- * Where an image comes from: a registry or an archive. Used in the process that pulls, never in the agent's own. What a source says of an
- * image is checked by whoever reads it: nothing that comes from there is trusted.
+ * The interface of image sources: registries and archives. It is used only in the pull worker. All data from a source
+ * is untrusted and must be validated by its reader.
  */
 
 export interface ImageSource {
@@ -11,11 +11,11 @@ export interface ImageSource {
 }
 
 export interface FoundImage {
-  /** Of the manifest, or of the configuration where an archive has no manifest: `sha256:...`. */
+  /** The `sha256:...` digest of the manifest, or of the configuration if an archive has no manifest. */
   readonly digest: string;
   /** The bytes of the image's configuration; their digest was checked. */
   readonly config: Buffer;
-  /** The base first. */
+  /** The layers, base layer first. */
   readonly layers: readonly LayerPlace[];
 }
 
@@ -27,16 +27,16 @@ export interface BlobAlternatives {
 }
 
 export interface LayerPlace extends BlobAlternatives {
-  /** Of the bytes as they come; undefined where the source does not say. */
+  /** Digest of the blob as transferred. Undefined if the source provides none. */
   readonly digest?: string | undefined;
-  /** Of the plain tar, as the configuration says: the layer's name in the store. */
+  /** Digest of the uncompressed tar, from the image configuration. It is the layer's key in the store. */
   readonly diffId: string;
   readonly mediaType?: string | undefined;
-  /** Of the bytes as they come. */
+  /** Size of the blob as transferred, in bytes. */
   readonly size?: number | undefined;
 }
 
-/** Why there is no image, in words that follow its name; `remedy` says what to do, if that is known. */
+/** The error for an unavailable image. Callers prefix its message with the image name; `remedy` suggests a fix. */
 export class ImageFailure extends Error {
   override readonly name = 'ImageFailure';
 

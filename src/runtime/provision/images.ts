@@ -1,45 +1,48 @@
-/** The images of an agent, as the agent sees them. */
+/** The interface of the agent's image store. */
 import type { Logger } from '../../base/system/logger.js';
 import type { ContainerRoot } from '../containerizer.js';
 
-/** What the flags of an agent say of images. */
+/** Image settings from the agent's flags. */
 export interface ImagesOptions {
-  /** Absolute; made if it is missing. */
+  /** Absolute path of the store. Created if missing. */
   readonly storeDir: string;
-  /** Absolute: the agent's own, which exists. What containers change in their roots goes below it. */
+  /** Absolute path of the agent's existing work directory, which holds the writable layers of containers. */
   readonly workDir: string;
-  /** Where names without a registry lead: the URL of one, or an absolute directory of archives. */
+  /** The default image source: a registry URL, or the absolute path of a directory of archives. */
   readonly registry: string;
-  /** URLs by the host of a registry: they are asked before it, in this order. */
+  /** Mirror URLs by registry host. They are tried in order before the registry. */
   readonly mirrors: Readonly<Record<string, readonly string[]>>;
-  /** The text of the agent's own Docker configuration; asked for at each pull, as credentials change. undefined: it has none. */
+  /** Reads the agent's Docker configuration, if it has one. Called for each pull, because credentials change. */
   readDockerConfig?(): Promise<string>;
   /** Whether the credential helpers that this configuration names are run. */
   readonly runsHelpers?: boolean | undefined;
   /** A directory in the layout of Docker's certs.d. Absolute. */
   readonly certsDir?: string | undefined;
-  /** A pull that brings nothing for so long has failed. */
+  /** How long a pull may receive no data before it fails. */
   readonly stallTimeoutMs: number;
-  /** Part of the disk that `makeRoom` wants free, and what it leaves alone. */
+  /** The fraction of the disk that image garbage collection keeps free. Images in `keptNames` are exempt. */
   readonly diskHeadroom: number;
   readonly keptNames: readonly string[];
   readonly logger: Logger;
 }
 
 export interface ImageRequest {
-  /** Whom the image is for. It is kept as long as this container lives: until `release`. */
+  /** The container that uses the image. The image is retained until `release`. */
   readonly containerId: string;
-  /** It is what a volume of the container shows; else its root file system. */
+  /** Whether the image is mounted as a volume instead of the root file system. */
   readonly isVolume?: boolean | undefined;
-  /** Its init is what runs there by itself, and `name` may be an absolute path: that of a directory of the machine. */
+  /**
+   * Whether this is a system container, whose default command is init. `name` may then be the absolute path of a host
+   * directory.
+   */
   readonly isSystem?: boolean | undefined;
-  /** As in Image.docker.name. */
+  /** The image reference, as in `Image.docker.name`. */
   readonly name: string;
-  /** What the image's secret holds: the text of a Docker configuration. Counts before the agent's own. */
+  /** The Docker configuration from the image's secret. It takes precedence over the agent's. */
   readonly dockerConfig?: string | undefined;
   /** Docker configurations among the task's fetched files. They rank between `dockerConfig` and the agent's own. */
   readonly fetchedConfigs?: readonly string[] | undefined;
-  /** False: ask again what the name means, though it is known here. */
+  /** Whether a stored image may be used. If false, the name is resolved again. */
   readonly cached: boolean;
   /** Whether a stored image without `declarations` has to be pulled again. */
   readonly needsDeclarations?: boolean | undefined;
@@ -48,7 +51,7 @@ export interface ImageRequest {
 
 export interface PullProgress {
   readonly bytes: number;
-  /** undefined: not known yet. */
+  /** Total download size. Undefined while it is unknown. */
   readonly totalBytes?: number | undefined;
   /** Set while a Docker Engine unpacks layers, which it does after downloading them. */
   readonly unpackedBytes?: number | undefined;
@@ -56,13 +59,13 @@ export interface PullProgress {
 
 export interface ProvidedImage {
   readonly name: string;
-  /** `sha256:...` */
+  /** The image's `sha256:...` digest. */
   readonly digest: string;
   readonly root: ContainerRoot;
   readonly runtime: ImageRuntime;
 }
 
-/** What an image says about the programs in it. */
+/** The default command, environment and other runtime settings of an image. */
 export interface ImageRuntime {
   readonly entrypoint?: readonly string[] | undefined;
   readonly cmd?: readonly string[] | undefined;
@@ -72,7 +75,7 @@ export interface ImageRuntime {
   readonly declarations?: ImageDeclarations | undefined;
 }
 
-/** The instructions of an image that only count with Docker semantics. */
+/** The image settings that apply only with Docker semantics. */
 export interface ImageDeclarations {
   readonly hasEntrypoint?: boolean | undefined;
   readonly user?: string | undefined;
@@ -97,7 +100,7 @@ export interface ImageHealthCheck {
 export interface StoredImage {
   readonly names: readonly string[];
   readonly digest: string;
-  /** On the disk, with layers that it shares with others. */
+  /** Disk usage, including layers shared with other images. */
   readonly bytes: number;
   readonly createdAtMs?: number | undefined;
   readonly lastUsedAtMs: number;
@@ -105,20 +108,26 @@ export interface StoredImage {
 }
 
 export interface Images {
-  /** Pulls it if need be; many who wait for one image wait for one pull. Throws MesoError IMAGE_FAILED. */
+  /**
+   * Prepares an image for a container, pulling it if necessary. Concurrent requests share one pull. Throws
+   * IMAGE_FAILED.
+   */
   provide(request: ImageRequest, signal: AbortSignal): Promise<ProvidedImage>;
-  /** What a container was provided with that was not released yet, also by an earlier agent process; undefined: it has no image. */
+  /** Returns a container's root image, also after an agent restart. Undefined if it has none or was released. */
   find(containerId: string): ProvidedImage | undefined;
-  /** The same of its volumes, in the order in which they were provided. */
+  /** Returns a container's image volumes, in the order in which they were provided. */
   findVolumes(containerId: string): readonly ProvidedImage[];
-  /** The container has ended, or was never made. What it changed in them is deleted. Unknown ones are ignored. */
+  /**
+   * Releases the images of a container that exited or never started, and deletes its writable layers. Unknown ids are
+   * ignored.
+   */
   release(containerId: string): Promise<void>;
-  /** Of an earlier agent process: all others are released. Call it before the first `provide`. */
+  /** Loads the store and releases the images of all containers except these. Call it before the first `provide`. */
   recover(containerIds: ReadonlySet<string>): Promise<void>;
   pull(request: Omit<ImageRequest, 'containerId'>, signal: AbortSignal): Promise<StoredImage>;
   list(): Promise<readonly StoredImage[]>;
-  /** Removes what no container uses but the named ones. Returns what went. */
+  /** Removes all unused images except `excludedNames`, and returns the removed ones. */
   prune(excludedNames: readonly string[]): Promise<readonly StoredImage[]>;
-  /** Prunes if the disk of the store is fuller than it should be. */
+  /** Evicts unused images until the disk has the configured headroom. */
   makeRoom(): Promise<void>;
 }

@@ -1,12 +1,12 @@
 /**
- * What registries and archives say of an image: manifests and indexes of Docker (schema 2) and OCI, and the layers in the configuration.
- * Nothing in them is trusted: what has another shape is refused. Pure but for the platform of this machine.
+ * Parses and validates untrusted Docker (schema 2) and OCI manifests, indexes and layer lists. Pure except for reading
+ * the host's platform.
  */
 import { type BlobAlternatives, ImageFailure, type LayerPlace } from './image-source.js';
 import { describePlatform, ownPlatform, type Platform, rankPlatform } from './platform.js';
 import { isDigest } from './reference.js';
 
-/** A piece of an image, by what is in it. */
+/** An OCI descriptor, which refers to a blob by its digest. */
 export interface Descriptor extends BlobAlternatives {
   readonly mediaType: string;
   readonly digest: string;
@@ -16,11 +16,11 @@ export interface Descriptor extends BlobAlternatives {
 export interface ImageManifest {
   readonly kind: 'manifest';
   readonly config: Descriptor;
-  /** The base first. */
+  /** The layers, base layer first. */
   readonly layers: readonly Descriptor[];
 }
 
-/** Of one image for several platforms. */
+/** An index of the per-platform manifests of an image. */
 export interface ImageIndex {
   readonly kind: 'index';
   readonly entries: readonly (Descriptor & { readonly platform?: Platform | undefined })[];
@@ -38,18 +38,21 @@ export const MANIFEST_TYPES = [
 const CONFIG_TYPES: readonly string[] = [
   'application/vnd.oci.image.config.v1+json',
   'application/vnd.docker.container.image.v1+json',
-  // Of Docker before 1.10.
+  // Docker before 1.10 used these.
   'application/octet-stream',
   '',
 ];
 /** The rest of the type does not matter, because the compression is detected from the content. */
 const LAYER_TYPE = /^application\/vnd\.(oci\.image\.layer|docker\.image\.rootfs)\./;
 const MAX_URLS = 8;
-/** An image of more is made to keep us busy: programs that build images stop at 127. */
+/** Limit on layers, as protection against malicious images. Build tools stop at 127. */
 export const MAX_LAYERS = 500;
 const MAX_CONFIG_BYTES = 16 << 20;
 
-/** Its shape says what it is: names of its kind are often wrong or missing. Throws ImageFailure. */
+/**
+ * Parses a manifest or index. The structure decides which, because media types are often wrong or missing. Throws
+ * ImageFailure.
+ */
 export function readManifest(bytes: Buffer): ImageManifest | ImageIndex {
   const fields = fieldsOf(parseJson(bytes, 'manifest'));
   if (fields.schemaVersion === 1 || Array.isArray(fields.fsLayers))
@@ -58,7 +61,7 @@ export function readManifest(bytes: Buffer): ImageManifest | ImageIndex {
       'push it again with a program of today, as `skopeo copy --format v2s2` does',
     );
   const [isIndex, isManifest] = [Array.isArray(fields.manifests), Array.isArray(fields.layers)];
-  // Who reads one that is both decides what it means: no two programs may see two images.
+  // Reject a document that is both, because different tools would see different images.
   if (isIndex === isManifest || (fields.schemaVersion ?? 2) !== 2) throw malformed('manifest');
   return isIndex ? readIndex(fields) : readImage(fields);
 }
@@ -88,7 +91,7 @@ function readImage(fields: Fields): ImageManifest {
 /** The entry for this machine. Throws ImageFailure. */
 export function choosePlatform({ entries }: ImageIndex, own = ownPlatform()): Descriptor {
   const ranked = entries.flatMap((entry) => {
-    // One that says nothing may fit, and is taken if no other does.
+    // An entry without a platform is the last resort.
     const rank = entry.platform === undefined ? Number.POSITIVE_INFINITY : rankPlatform(entry.platform, own);
     return rank === undefined ? [] : [{ entry, rank }];
   });
@@ -105,7 +108,7 @@ export function choosePlatform({ entries }: ImageIndex, own = ownPlatform()): De
   );
 }
 
-/** The layers with their names in the store. `config`: the bytes of the configuration. Throws ImageFailure. */
+/** Pairs the manifest's layers with the diff ids from the image configuration. Throws ImageFailure. */
 export function layersOf({ layers: listed }: ImageManifest, config: Buffer): LayerPlace[] {
   const diffIds = diffIdsOf(config);
   // Docker ignores the media types of layers, and containerd skips entries that are not layers, such as attestations.
@@ -116,7 +119,7 @@ export function layersOf({ layers: listed }: ImageManifest, config: Buffer): Lay
   return layers.map((layer, i) => ({ ...layer, diffId: diffIds[i] ?? '' }));
 }
 
-/** Of the plain layers, the base first. Throws ImageFailure. */
+/** Returns the digests of the uncompressed layers, base layer first. Throws ImageFailure. */
 export function diffIdsOf(config: Buffer): readonly string[] {
   const { os, rootfs } = fieldsOf(parseJson(config, 'configuration'));
   if (typeof os === 'string' && os !== '' && os.toLowerCase() !== 'linux')
@@ -152,7 +155,7 @@ function platformOf(entry: unknown): Platform | undefined {
   };
 }
 
-/** People may read it. */
+/** Sanitizes a platform field, which may appear in error messages. */
 function wordOf(value: unknown): string {
   return typeof value === 'string' && /^[\w.-]{1,32}$/.test(value) ? value : 'unknown';
 }

@@ -1,4 +1,4 @@
-/** The images of an agent: pulled by processes of their own, kept as layers that all images share. See DESIGN.md. */
+/** The agent's image store. Worker processes pull images, and layers are shared between images. See DESIGN.md. */
 import { randomUUID } from 'node:crypto';
 import { mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -26,7 +26,7 @@ export function openImages(options: ImagesOptions): Images {
 class LocalImages implements Images {
   readonly #options: ImagesOptions;
   readonly #dirs: Readonly<Record<'layers' | 'staging' | 'uses' | 'changes', string>>;
-  /** Of the store, and of what containers changed, which may lie on another disk. */
+  /** The store and the writable layers have separate trash directories, because they may be on different disks. */
   readonly #trash: Trash;
   readonly #changesTrash: Trash;
   readonly #layers: LayerStore;
@@ -64,13 +64,13 @@ class LocalImages implements Images {
     await Promise.all([this.#trash.open(), this.#changesTrash.open(), this.#list.load(await readBootId())]);
     if (this.#list.unflushed().length > 0) this.#flusher.schedule();
     await this.#uses.recover(containerIds);
-    // What pulls left that the end of an agent cut off.
+    // Delete the staging directories of pulls that an agent restart interrupted.
     const left = (await readdir(this.#dirs.staging)).filter(isOwnName);
     for (const name of left) this.#trash.take(join(this.#dirs.staging, name));
     await this.#removeLayers();
   }
 
-  /** Also after somebody deleted the store to have room. */
+  /** Creates the store's directories, which an operator may also have deleted to free space. */
   async #makeDirectories(): Promise<void> {
     await mkdir(this.#options.storeDir, { recursive: true, mode: 0o700 });
     await Promise.all(Object.values(this.#dirs).map((dir) => mkdir(dir, { recursive: true, mode: 0o700 })));
@@ -146,13 +146,16 @@ class LocalImages implements Images {
     await this.#removeUntil(({ usedPart }) => usedPart + this.#options.diskHeadroom <= 1);
   }
 
-  /** A layer of which nobody knows how large it is unpacked may come back for more. False: there was nothing that could go. */
+  /**
+   * Evicts images to free `packedBytes`. The unpacked size is unknown, so a pull may call this repeatedly. Returns
+   * false if nothing could be evicted.
+   */
   async #makeRoomFor(packedBytes: number): Promise<boolean> {
     const { bytes: before } = await readDiskRoom(this.#options.storeDir);
     return this.#removeUntil(({ bytes }) => bytes.free > before.free + packedBytes);
   }
 
-  /** Those that nobody used for the longest time go first, and no more than it takes. Returns whether any went. */
+  /** Evicts least recently used images until `isEnough` holds. Returns whether anything was removed. */
   async #removeUntil(isEnough: (room: DiskRoom) => boolean): Promise<boolean> {
     const look = async () => isEnough(await readDiskRoom(this.#options.storeDir));
     if (await look()) return false;
@@ -167,7 +170,7 @@ class LocalImages implements Images {
     return hasGone;
   }
 
-  /** `hold` is called before anybody else can remove the image. */
+  /** Finds or pulls an image. `hold` is called before a concurrent prune could remove it. */
   async #obtain(
     name: string,
     request: PullRequest,
@@ -182,7 +185,7 @@ class LocalImages implements Images {
     try {
       return await this.#pulls.pull(name, request, hold, signal);
     } catch (error) {
-      // The layers that came are there for the next attempt, but not on a full disk.
+      // Completed layers are retained for the next attempt, unless the disk is full.
       if (isForWantOfRoom(error)) await this.#removeLayers();
       throw error;
     }
@@ -201,7 +204,7 @@ class LocalImages implements Images {
     await this.#removeLayers();
   }
 
-  /** That no image has any more. Returns whether there were any. */
+  /** Removes unreferenced layers and returns whether there were any. */
   async #removeLayers(): Promise<boolean> {
     return this.#layers.removeUnless(
       (diffId) => this.#list.hasLayer(diffId) || this.#uses.hasLayer(diffId) || this.#pulls.wants(diffId),

@@ -1,4 +1,4 @@
-/** For which machines an image is made, in the words of Go, which images use. */
+/** Image platforms, which use Go's names for operating systems and architectures. */
 import { arch, endianness } from 'node:os';
 
 export interface Platform {

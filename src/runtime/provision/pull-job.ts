@@ -1,4 +1,4 @@
-/** The work of the process that pulls an image: finds it, and brings the layers that the store does not have, side by side. */
+/** The pull worker's job: resolves an image and downloads its missing layers concurrently. */
 import { randomUUID } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { Slots } from '../../base/system/slots.js';
@@ -11,15 +11,15 @@ import { storeLayer } from './layers/store-layer.js';
 import type { PulledImage, PullJob } from './pull-messages.js';
 import { type LayerFacts, readLayerFacts } from './store/layer-facts.js';
 
-/** Registries answer several at once, and one that is slow to come leaves the processor to others. */
+/** Number of concurrent layers, so that one can be unpacked while another waits for the network. */
 const LAYERS_AT_ONCE = 3;
 
 export interface PullListener {
   onProgress(bytes: number, totalBytes: number | undefined): void;
-  /** True: the store has that layer. False: nobody else brings it meanwhile. */
+  /** Resolves to true if the layer is stored. Otherwise this pull has the exclusive right to download it. */
   claim(diffId: string): Promise<boolean>;
   onStored(diffId: string): void;
-  /** The disk is full. False: it stays so. */
+  /** Tries to free disk space. Resolves to false if it freed none. */
   makeRoom(packedBytes: number): Promise<boolean>;
 }
 
@@ -57,7 +57,7 @@ export async function runPullJob(job: PullJob, source: ImageSource, listener: Pu
   };
 }
 
-/** Where the disk is full, images that nobody uses give way, and the layer begins anew. */
+/** Stores a layer. If the disk is full, evicts unused images and restarts the download. */
 async function storeInRoom(
   layer: LayerPlace,
   open: () => Bytes,
@@ -81,7 +81,9 @@ async function storeInRoom(
   }
 }
 
-/** Of a layer that comes twice the upper one hides all of the lower, and overlay takes no directory twice. */
+/**
+ * Keeps only the topmost copy of a repeated layer. It hides the lower copy anyway, and overlayfs rejects duplicates.
+ */
 function withoutRepetitions(layers: FoundImage['layers']): readonly LayerPlace[] {
   return layers.filter(({ diffId }, i) => !layers.slice(i + 1).some((upper) => upper.diffId === diffId));
 }

@@ -1,41 +1,41 @@
-/** What an agent and the process that pulls an image, or copies its layers, say to each other. */
+/** IPC messages between the agent and the worker that pulls an image or copies its layers. */
 import type { ImageRuntime } from './images.js';
 import type { CopyJob } from './layers/copy-layers.js';
 import type { ImageReference } from './reference.js';
 import type { RegistryImageOptions } from './registry/open-registry-image.js';
 import type { PlacedDirectory } from './store/layer-facts.js';
 
-/** Where the image is: plain data, as it goes by message. */
+/** The location of an image, as serializable data. */
 export type ImagePlace =
   | ({ readonly kind: 'registry' } & RegistryImageOptions)
   | { readonly kind: 'archive'; readonly directory: string; readonly reference: ImageReference };
 
 export interface PullJob {
   readonly place: ImagePlace;
-  /** Empty, and this pull's alone. */
+  /** An empty directory that is exclusive to this pull. */
   readonly stagingDir: string;
-  /** On the same file system. */
+  /** The layer store, on the same file system as `stagingDir`. */
   readonly layersDir: string;
 }
 
 export type PullOrder =
   | { readonly kind: 'pull'; readonly job: PullJob }
   | { readonly kind: 'copy'; readonly job: CopyJob }
-  /** Answers `claim`. False: nobody else unpacks it meanwhile. */
+  /** The reply to `claim`. If `isStored` is false, this worker alone downloads the layer. */
   | { readonly kind: 'claimed'; readonly diffId: string; readonly isStored: boolean }
   /** Answers `no-room`. */
   | { readonly kind: 'room'; readonly isMore: boolean };
 
 export type PullReport =
-  /** The first: it waits for its job. */
+  /** The worker has started and waits for its job. */
   | { readonly kind: 'ready' }
-  /** Sent again and again, also where nothing moves. */
+  /** Sent periodically, even without progress. */
   | { readonly kind: 'progress'; readonly bytes: number; readonly totalBytes?: number | undefined }
-  /** It needs this layer. */
+  /** Requests the exclusive right to download a layer. */
   | { readonly kind: 'claim'; readonly diffId: string }
   /** That layer is in the store now. */
   | { readonly kind: 'stored'; readonly diffId: string }
-  /** The disk is full. `packedBytes`: of the layer that does not fit. */
+  /** Asks the agent to free disk space for a layer with this compressed size. */
   | { readonly kind: 'no-room'; readonly packedBytes: number }
   | { readonly kind: 'done'; readonly image?: PulledImage | undefined }
   | {
@@ -46,13 +46,16 @@ export type PullReport =
     };
 
 export interface PulledImage {
-  /** `sha256:...` */
+  /** The image's `sha256:...` digest. */
   readonly digest: string;
   /** Diff ids, the base first, each once. */
   readonly layers: readonly string[];
-  /** On the disk. */
+  /** Disk usage of the unpacked layers. */
   readonly bytes: number;
-  /** What a container has in its root beside the layers, parents first: its `/`, and what layers forgot to say. */
+  /**
+   * Directories to create in a container's upper layer, parents first: the root, and those that inherit metadata from
+   * lower layers.
+   */
   readonly directories: readonly PlacedDirectory[];
   readonly createdAtMs?: number | undefined;
   readonly runtime: ImageRuntime;

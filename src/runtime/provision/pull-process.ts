@@ -1,6 +1,6 @@
 /**
- * A run of pull-worker.ts, as the agent sees it: started, listened to, and ended at once when nobody wants it any more. Invariant: when it is
- * told to be over, nothing of it is left that could write.
+ * Runs pull-worker.ts, handles its reports and kills it on cancellation. Invariant: when the run settles, none of its
+ * processes can still write.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { NoRoom } from '../archive/disk-reserve.js';
@@ -10,20 +10,20 @@ import { ImageFailure } from './image-source.js';
 import type { CopyJob } from './layers/copy-layers.js';
 import type { PulledImage, PullJob, PullOrder, PullReport } from './pull-messages.js';
 
-/** It reports twice a second, but for the time that a single call of the system takes. */
+/** Timeout for a silent worker. It reports twice a second unless a system call blocks. */
 const SILENCE_MS = 120_000;
-/** After that a process that the kernel cannot kill is waited for no more. */
+/** How long to wait for a killed worker that the kernel cannot terminate. */
 const DEATH_DEADLINE_MS = 5_000;
 const MAX_COMPLAINT_CHARS = 500;
-/** What of the agent's environment concerns whoever pulls. */
+/** The agent's environment variables that the worker inherits. */
 const PASSED_ON = /^(PATH|LANG|LC_.*|TZ|(https?|no|all)_proxy|SSL_CERT_(FILE|DIR)|NODE_EXTRA_CA_CERTS)$/i;
 
 export interface PullWatcher {
   onProgress(bytes: number, totalBytes: number | undefined): void;
-  /** True: the store has the layer. False: it is this pull's to bring. */
+  /** Resolves to true if the layer is stored, and to false if this pull must download it. */
   claim(diffId: string): Promise<boolean>;
   onStored(diffId: string): void;
-  /** The disk is full. False: it stays so. */
+  /** Tries to free disk space. Resolves to false if it freed none. */
   makeRoom(packedBytes: number): Promise<boolean>;
 }
 
@@ -55,7 +55,7 @@ async function runProcess(conversation: Conversation): Promise<PulledImage | und
   }
 }
 
-/** Never rejects: why it is gone. */
+/** Resolves to an error that describes the worker's exit. Never rejects. */
 function endOf(child: ChildProcess): Promise<ImageFailure> {
   const complaint = lastWordsOf(child, MAX_COMPLAINT_CHARS);
   return new Promise((resolve) => {
@@ -69,19 +69,19 @@ function endOf(child: ChildProcess): Promise<ImageFailure> {
 
 interface Conversation {
   readonly order: PullOrder;
-  /** Of a pull. */
+  /** The callbacks of a pull. Undefined for a copy job. */
   readonly watcher?: PullWatcher | undefined;
   readonly signal: AbortSignal;
 }
 
-/** Until the image is there, or it is clear why it is not. Nothing is heard of it afterwards. */
+/** Sends the job and handles the worker's reports until it succeeds or fails. Later reports are ignored. */
 async function converse(
   child: ChildProcess,
   ended: Promise<ImageFailure>,
   { order: first, signal, watcher }: Conversation,
 ): Promise<PulledImage | undefined> {
   const tell = (order: PullOrder): void => {
-    // One that cannot be told has ended, and its end is told by itself.
+    // A failed send means that the worker has exited, which is reported separately.
     child.send(order, () => undefined);
   };
   const outcome = deferred<PulledImage | undefined>();

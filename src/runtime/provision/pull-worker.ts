@@ -1,6 +1,6 @@
 /**
- * The process that pulls one image, or copies the layers of one: nothing that a registry or an archive sends is read by the agent itself. Ends
- * when its work is done, and at once when its agent does.
+ * The worker process that pulls one image or copies its layers, so that the agent never parses untrusted registry or
+ * archive data. It terminates after its job, or at once when the agent exits.
  */
 import { messageOf } from '../../base/error.js';
 import { isForWantOfRoom } from '../archive/disk-reserve.js';
@@ -17,7 +17,7 @@ const REPORT_INTERVAL_MS = 500;
 
 let progress: PullReport = { kind: 'progress', bytes: 0 };
 const claims = new Map<string, (isStored: boolean) => void>();
-/** What the agent was asked for, once for all layers that wait for it. */
+/** The pending request to free disk space, shared by all waiting layers. */
 let room: Deferred<boolean> | undefined;
 
 function send(report: PullReport): void {
@@ -73,6 +73,6 @@ process.on('message', (order: PullOrder) => {
   }
 });
 process.once('disconnect', () => killGroup({ pid: process.pid }));
-// Modes are those of the image.
+// Preserve the image's file modes exactly.
 process.umask(0);
 send({ kind: 'ready' });

@@ -1,4 +1,7 @@
-/** Pulls images into the store: a process for each, one for all who want the same image, and each layer once. */
+/**
+ * Pulls images into the store with one worker process per pull. Concurrent requests for the same image or layer are
+ * deduplicated.
+ */
 import { createHash, randomUUID } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -19,7 +22,7 @@ import type { Trash } from './store/trash.js';
 
 export type PullRequest = Omit<ImageRequest, 'containerId'>;
 
-/** Many, as a slow registry holds some of them for long. */
+/** Maximum number of concurrent pulls. It allows for a slow registry tying some of them up. */
 const MAX_PULLS = 8;
 
 export interface PullsOptions
@@ -32,7 +35,7 @@ export interface PullsOptions
   readonly list: ImageList;
   readonly trash: Trash;
   readonly flusher: Flusher;
-  /** For a layer that does not fit. False: there is nothing that could go. */
+  /** Frees disk space for a layer. Resolves to false if nothing could be evicted. */
   makeRoomFor(packedBytes: number): Promise<boolean>;
 }
 
@@ -46,12 +49,15 @@ export class Pulls {
     this.#options = options;
   }
 
-  /** Whether a pull that goes on counts on that layer. */
+  /** Whether a running pull depends on the layer. */
   wants(diffId: string): boolean {
     return this.#claims.wants(diffId);
   }
 
-  /** `onImage` is called before anybody else can remove the image. Throws ImageFailure, and the reason of `signal` when it is aborted. */
+  /**
+   * Pulls an image and calls `onImage` before a concurrent prune could remove it. Throws ImageFailure or the abort
+   * reason.
+   */
   pull(
     name: string,
     request: PullRequest,

@@ -1,19 +1,19 @@
-/** What the name of an image says. Read in the order in which Mesos reads it, so that every name means the same. Pure. */
+/** Parses image references in the same order as Mesos, so that every name has the same meaning. Pure. */
 import { ImageFailure } from './image-source.js';
 
 export interface ImageReference {
-  /** `host` or `host:port`; undefined: the name leaves it to the agent. */
+  /** `host` or `host:port`. Undefined selects the agent's default registry. */
   readonly registry?: string | undefined;
   readonly repository: string;
   readonly tag?: string | undefined;
-  /** `sha256:...`; counts before the tag. */
+  /** A `sha256:...` digest, which takes precedence over the tag. */
   readonly digest?: string | undefined;
 }
 
 const DIGEST = /^sha256:[0-9a-f]{64}$/;
 const TAG = /^\w[\w.-]{0,127}$/;
 const REGISTRY = /^([A-Za-z0-9][\w.-]*|\[[0-9a-fA-F:.]+\])(:\d{1,5})?$/;
-/** Its pieces become those of a URL or of a path. */
+/** Excludes `.` and `..` components, because repositories become parts of URLs and paths. */
 const REPOSITORY = /^(?!.*(^|\/)\.{1,2}(\/|$))[\w.-]+(\/[\w.-]+)*$/;
 const MAX_CHARS = 512;
 
@@ -34,7 +34,7 @@ export function parseImageReference(name: string): ImageReference {
   return { registry, repository, tag, digest };
 }
 
-/** Under which an image is known, as in Mesos: `busybox` and `busybox:latest` are two names. */
+/** Returns an image's name in the store. As in Mesos, `busybox` and `busybox:latest` are different names. */
 export function canonicalName({ digest, registry, repository, tag }: ImageReference): string {
   const version = digest === undefined ? tag && `:${tag}` : `@${digest}`;
   return `${registry === undefined ? '' : `${registry}/`}${repository}${version ?? ''}`;

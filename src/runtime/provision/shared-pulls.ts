@@ -1,10 +1,10 @@
-/** One pull for all who want the same image at the same time. It is given up when nobody waits for it any more. */
+/** Shares one pull between concurrent requests for an image, and cancels it when the last waiter leaves. */
 import { deferred } from '../deferred.js';
 import type { ListedImage } from './store/image-list.js';
 
 export interface PullWaiter {
   onProgress(bytes: number, totalBytes: number | undefined): void;
-  /** In the same moment in which the store has it: nobody can remove it before. */
+  /** Called synchronously when the image is stored, before a prune could remove it. */
   onImage(image: ListedImage): void;
 }
 
@@ -32,7 +32,7 @@ class SharedPull implements PullWaiter {
     for (const { waiter } of this.#waiting) waiter.onImage(image);
   }
 
-  /** `onDeserted`: nobody waits any more. */
+  /** Waits for the pull. `onDeserted` is called when the last waiter leaves. */
   async wait(waiter: PullWaiter, signal: AbortSignal, onDeserted: () => void): Promise<ListedImage> {
     const place = { waiter };
     this.#waiting.add(place);
@@ -62,7 +62,7 @@ export class SharedPulls {
     signal.throwIfAborted();
     const pull = this.#pulls.get(key) ?? new SharedPull(start);
     this.#pulls.set(key, pull);
-    // Who comes after that begins anew.
+    // Once all waiters have left, the next request starts a new pull.
     return pull.wait(waiter, signal, () => this.#pulls.delete(key));
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Images of whole systems: what runs there by itself is an init, whatever the image says of single programs. Such a system may lie in a directory of the
- * machine, as LXC and debootstrap make them; containers change it as little as any other image.
+ * Images for system containers, which run init instead of the image's command. The image may be a host directory, as
+ * created by LXC or debootstrap; containers never modify it.
  */
 import { stat } from 'node:fs/promises';
 import { ImageFailure } from './image-source.js';

@@ -8,7 +8,7 @@ export class AccountNames {
   readonly #users: ReadonlyMap<number, string>;
   readonly #groups: ReadonlyMap<number, string>;
 
-  /** Takes the texts of the two files; lines that make no sense are passed over. */
+  /** Takes the contents of both files. Malformed lines are ignored. */
   constructor(passwd: string, group: string) {
     this.#users = namesByNumber(passwd);
     this.#groups = namesByNumber(group);
@@ -21,7 +21,7 @@ export class AccountNames {
     return new AccountNames(passwd ?? '', group ?? '');
   }
 
-  /** The number as text when it has no name. */
+  /** Returns the user name, or the uid as a string if it has no entry. */
   userName(uid: number): string {
     return this.#users.get(uid) ?? String(uid);
   }

@@ -23,9 +23,9 @@ export interface CollectorOptions extends GcRules {
   readonly diskWatchIntervalMs: number;
   readonly clock: Clock;
   readonly log: Logger;
-  /** After a path is gone: detach it from what operators can read. */
+  /** Called after a path is deleted, to detach it from the files API. */
   readonly onRemoved: (path: string) => void;
-  /** Lifts one mount below a path that is about to go. Absent: such a path is left alone. */
+  /** Unmounts a mount point below a path before deletion. If undefined, paths with mounts are not deleted. */
   readonly unmount?: ((mountPoint: string) => Promise<void>) | undefined;
 }
 
@@ -42,7 +42,7 @@ export class SandboxCollector {
   #queue: string[] = [];
   #removing: { readonly path: string; readonly done: Promise<void> } | undefined;
   #dueTimer: NodeJS.Timeout | undefined;
-  /** No path is due before; undefined: the timer waits for none. */
+  /** The monotonic due time for which the timer is set. Undefined if nothing is scheduled. */
   #armedForMs: number | undefined;
   #watchTimer: NodeJS.Timeout | undefined;
   #closed = false;
@@ -65,7 +65,7 @@ export class SandboxCollector {
     };
   }
 
-  /** Lets `path` be deleted when it is old enough. A path that does not exist is forgotten. */
+  /** Schedules `path` for deletion once it is old enough. A missing path is ignored. */
   schedule(path: string): void {
     if (!path.startsWith(`${this.options.workDir}/`))
       throw new MesoError('INTERNAL', `${path} is not below the work directory`);
@@ -74,7 +74,7 @@ export class SandboxCollector {
     if (found === undefined || this.#closed) return;
     const delayMs = removalDelayMs(this.options.gcDelayMs, now.unixMs, found.mtimeMs);
     this.#schedule.schedule(path, delayMs, now.monotonicMs);
-    // Looking for the next one goes through all of them, so it is done only when this one may be it.
+    // Re-arming scans all paths, so do it only if this one may be due first.
     if (this.#armedForMs === undefined || now.monotonicMs + delayMs < this.#armedForMs) this.#arm();
   }
 
@@ -82,7 +82,10 @@ export class SandboxCollector {
     return this.#schedule.has(path);
   }
 
-  /** Keeps `path`. False: it was not waiting, or its deletion had begun; it is gone then. */
+  /**
+   * Cancels a deletion. Returns false if the path was not scheduled, or after waiting for a deletion that had already
+   * begun.
+   */
   async unschedule(path: string): Promise<boolean> {
     const queued = this.#queue.indexOf(path);
     if (queued >= 0) {
@@ -93,7 +96,7 @@ export class SandboxCollector {
     return this.#schedule.unschedule(path);
   }
 
-  /** Looks at the disk now; called at every watch interval. */
+  /** Checks disk usage and deletes the paths that are too old for it. Called at every watch interval. */
   async watchDisk(): Promise<void> {
     const room = await readDiskRoom(this.options.workDir).catch(() => undefined);
     if (room === undefined || this.#closed) return;
@@ -101,7 +104,7 @@ export class SandboxCollector {
     this.#enqueue(this.#schedule.takeForUsage(room.usedPart, this.options.clock.now().monotonicMs));
   }
 
-  /** Deletes everything that is finished, however young: without it no task can start. Resolves when that is done. */
+  /** Deletes all scheduled paths regardless of age, when a full disk blocks launches. */
   makeRoom(): Promise<void> {
     if (!this.#closed) this.#enqueue(this.#schedule.takeForUsage(1, this.options.clock.now().monotonicMs));
     return this.settled();
@@ -112,7 +115,7 @@ export class SandboxCollector {
     while (this.#removing !== undefined) await this.#removing.done;
   }
 
-  /** Forgets what waits; a deletion under way is finished. */
+  /** Drops queued deletions and waits for the current one. */
   async close(): Promise<void> {
     this.#closed = true;
     this.#queue = [];

@@ -39,11 +39,11 @@ const PARENT_MODE = 0o755;
 export interface CreateSandboxOptions {
   readonly workDir: string;
   readonly ids: RunIds;
-  /** Absent: the sandbox stays the agent's. */
+  /** Owner of the sandbox. Defaults to the agent's user. */
   readonly owner?: { readonly uid: number; readonly gid: number } | undefined;
 }
 
-/** Returns the sandbox's path. Making it twice changes nothing. Throws MesoError DISK. */
+/** Creates a sandbox and returns its path. Idempotent. Throws MesoError DISK. */
 export function createSandbox(options: CreateSandboxOptions): string {
   const { workDir, ids, owner } = options;
   const sandbox = runDir(workDir, ids);
@@ -63,8 +63,8 @@ export interface CreateTaskSandboxOptions extends CreateSandboxOptions {
 }
 
 /**
- * The same for a task in a group. What is above it is the agent's: no task can put a link in the place of a directory that the next
- * sandbox is made in.
+ * Creates the sandbox of a task in a group. Its parents belong to the agent, so a task cannot replace one with a link
+ * before the next sandbox is created.
  */
 export function createTaskSandbox({ ids, owner, taskId, workDir }: CreateTaskSandboxOptions): string {
   const { containerId, parentId } = ids;
@@ -81,7 +81,7 @@ export function createTaskSandbox({ ids, owner, taskId, workDir }: CreateTaskSan
   }
 }
 
-/** In a directory of the agent. */
+/** Creates a sandbox directory. Its parent must belong to the agent. */
 export function makeSandbox(sandbox: string, owner: CreateSandboxOptions['owner']): void {
   mkdirSync(sandbox, { recursive: true, mode: SANDBOX_MODE });
   chmodSync(sandbox, SANDBOX_MODE);
@@ -122,10 +122,10 @@ function linkLatestAgent(workDir: string, agentId: string): void {
   }
 }
 
-/** In one step for whoever looks: the old link or the new one, never none. One that is right stays: a new one takes an inode. */
+/** Replaces a symbolic link atomically. A correct link is left alone, because a new one needs a free inode. */
 function replaceLink(path: string, target: string): void {
   if (maybeLink(path, target) || isLinkTo(path, target)) return;
-  // No longer than what it links to: the names of tasks may be as long as a name can be.
+  // Derive the temporary name from the target, because a task id may already have the maximum name length.
   const fresh = `${dirname(path)}/.${basename(target)}`;
   rmSync(fresh, { force: true });
   symlinkSync(target, fresh);
@@ -140,7 +140,7 @@ function isLinkTo(path: string, target: string): boolean {
   }
 }
 
-/** False: something is there already, as it is for every run of an executor but the first. */
+/** Creates a symbolic link. Returns false if the path exists, as it does after an executor's first run. */
 function maybeLink(path: string, target: string): boolean {
   try {
     symlinkSync(target, path);

@@ -1,24 +1,23 @@
 /**
- * How full a file system is. Files count as bytes do: short tasks use up the inodes of a disk long before its blocks, and
- * without one of either nothing can be made.
+ * Reads the block and inode usage of a file system. Both matter, because short tasks exhaust inodes long before blocks.
  */
 import { statfs } from 'node:fs/promises';
 
 export interface DiskRoom {
-  /** 0..1, of blocks or inodes, whichever are scarcer. */
+  /** The used fraction (0..1) of blocks or inodes, whichever is higher. */
   readonly usedPart: number;
   readonly bytes: Stock;
-  /** undefined: this file system has no fixed number of them. */
+  /** Inode capacity. Undefined if the file system has no fixed number. */
   readonly inodes: Stock | undefined;
 }
 
-/** `free`: for everybody; what is kept for root is not. */
+/** Free and total bytes or inodes. `free` excludes the reserve for root. */
 export interface Stock {
   readonly free: number;
   readonly total: number;
 }
 
-/** Of the file system that holds `path`. */
+/** Returns the usage of the file system that holds `path`. */
 export async function readDiskRoom(path: string): Promise<DiskRoom> {
   const { bavail, bfree, blocks, bsize, ffree, files } = await statfs(path);
   return {

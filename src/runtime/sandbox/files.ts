@@ -18,12 +18,12 @@ import { listDirectory, type SandboxLocation } from './listing.js';
 import { type FileRead, openBelow, pathOfHandle, readFully, rejectionOfSystemError } from './opened-node.js';
 import { advanceCursor, readCursor, removeCursor } from './output-cursor.js';
 
-/** Most bytes of one read: sixteen pages. */
+/** Maximum size of one read: sixteen pages. */
 export const MAX_READ_BYTES = 16 * pageBytes();
 const MAX_OUTPUT_READ_BYTES = 1024 * 1024;
 const MAX_PATH_CHARS = 4096;
 
-/** A file on its way out. Whoever takes it consumes or destroys `stream`, which closes the file. */
+/** An open file for download. The caller must consume or destroy `stream`, which closes the file. */
 export interface FileDownload {
   /** Name of the file on disk, after links are followed. */
   readonly name: string;
@@ -32,7 +32,7 @@ export interface FileDownload {
   readonly stream: Readable;
 }
 
-/** Whether somebody may see what is at a path of the machine; there are no links in it. */
+/** Decides whether the client may read a host path. The path contains no symbolic links. */
 export type FileJudge = (hostPath: string) => boolean;
 
 export interface FileAccess {
@@ -84,13 +84,13 @@ export class SandboxFiles {
     }
   }
 
-  /** Returns whether it was attached. Answers under way are not cut off. */
+  /** Detaches a virtual path and returns whether it was attached. Responses in progress continue. */
   detach(virtualPath: string): boolean {
     const key = normalize(virtualPath);
     return !isRejection(key) && this.#attached.delete(key);
   }
 
-  /** What is attached, virtual path to host path: the answer of /files/debug. */
+  /** Returns the host path of each attached virtual path, for /files/debug. */
   attachments(): ReadonlyMap<string, string> {
     return new Map(Array.from(this.#attached, ([virtualPath, { rootPath }]) => [virtualPath, rootPath]));
   }
@@ -114,8 +114,8 @@ export class SandboxFiles {
   }
 
   /**
-   * Bytes from `offset` on, at most `lengthBytes` and never more than 64 KiB. Beyond the end: no data. An offset that
-   * is absent asks for the size only.
+   * Reads up to `lengthBytes`, and at most 64 KiB, from `offset`. Returns only the size if the offset is undefined or
+   * beyond the end.
    */
   async read(
     virtualPath: string,
@@ -171,7 +171,7 @@ export class SandboxFiles {
     try {
       const sizeBytes = (await file.stat()).size;
       const name = basename(await readlink(pathOfHandle(file)).catch(() => virtualPath));
-      // `end` counts its own byte, so a stream of no bytes cannot be asked for.
+      // `end` is inclusive, so it cannot express an empty range.
       const stream = sizeBytes === 0 ? Readable.from([]) : file.createReadStream({ start: 0, end: sizeBytes - 1 });
       if (sizeBytes === 0) await file.close();
       return { name, sizeBytes, stream };

@@ -5,7 +5,7 @@
  * nothing and older paths go first (docs/protocol.md#garbage-collection).
  */
 
-/** Rules of one agent. */
+/** The agent's garbage collection settings. */
 export interface GcRules {
   readonly gcDelayMs: number;
   /** Fraction of the disk that is to stay free; 0.1 by default. */
@@ -17,7 +17,7 @@ export function maxAllowedAgeMs(rules: GcRules, usage: number): number {
   return rules.gcDelayMs * Math.max(0, 1 - rules.gcDiskHeadroom - usage);
 }
 
-/** How long a directory last changed at `mtimeMs` still waits; negative: its time is over. */
+/** Returns the time until a directory modified at `mtimeMs` is due for deletion. Negative if it is overdue. */
 export function removalDelayMs(gcDelayMs: number, nowUnixMs: number, mtimeMs: number): number {
   return gcDelayMs - (nowUnixMs - mtimeMs);
 }
@@ -41,19 +41,19 @@ export class GcSchedule {
     this.#dueMs.set(path, nowMs + delayMs);
   }
 
-  /** The path is used again. Returns whether it was waiting. */
+  /** Cancels a deletion and returns whether it was scheduled. */
   unschedule(path: string): boolean {
     return this.#dueMs.delete(path);
   }
 
-  /** When the next path is due; undefined: nothing waits. */
+  /** Returns the earliest due time, or undefined if nothing is scheduled. */
   nextDueMs(): number | undefined {
     let next: number | undefined;
     for (const dueMs of this.#dueMs.values()) if (next === undefined || dueMs < next) next = dueMs;
     return next;
   }
 
-  /** Takes the paths whose time is over, oldest first. */
+  /** Removes and returns the paths that are due, oldest first. */
   takeDue(nowMs: number): readonly string[] {
     return this.#take(nowMs);
   }

@@ -14,7 +14,10 @@ export interface Owner {
   readonly gid: number;
 }
 
-/** Returns the last one, open; `top` is closed. `owner`: of what is made; undefined: the agent. */
+/**
+ * Creates a directory path below `top` and returns its handle, taking ownership of `top`. New directories belong to
+ * `owner`, by default the agent.
+ */
 export async function makeBelow(top: FileHandle, components: readonly string[], owner?: Owner): Promise<FileHandle> {
   let directory = top;
   for (const name of components.filter((component) => component !== '')) {
@@ -30,7 +33,7 @@ export async function makeBelow(top: FileHandle, components: readonly string[], 
   return directory;
 }
 
-/** The system names our descriptor, and calls a link to a directory none. */
+/** Rewrites a system error, which would show a /proc/self/fd path and report a link as "not a directory". */
 function explain(cause: unknown, name: string): Error {
   const { code, errno = 0 } = cause as NodeJS.ErrnoException;
   const isOther = code === 'ENOTDIR' || code === 'ELOOP';
@@ -40,7 +43,7 @@ function explain(cause: unknown, name: string): Error {
   return new Error(`'${name}' ${why}`, { cause });
 }
 
-/** One that is there stays whose it is. */
+/** Opens a directory, creating it if needed. An existing one keeps its owner. */
 async function enter(parent: FileHandle, name: string, owner: Owner | undefined): Promise<FileHandle> {
   const path = `${pathOfHandle(parent)}/${name}`;
   const isNew = await mkdir(path, { mode: MODE }).then(

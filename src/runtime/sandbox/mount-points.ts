@@ -1,6 +1,6 @@
 /** Reads the kernel's mount table (proc(5), /proc/pid/mountinfo). Pure. */
 
-/** Mount points at or below `path`, the innermost and newest first: the order in which they can be lifted. */
+/** Returns the mount points at or below `path` in unmount order: innermost and newest first. */
 export function mountPointsBelow(mountinfo: string, path: string): readonly string[] {
   return mountinfo
     .split('\n')

@@ -1,12 +1,12 @@
 /**
- * Walks below a directory without ever leaving it, whatever the tree's owner does at the same time.
+ * Resolves paths confined to a directory, even while its owner modifies the tree.
  *
- * A task owns its sandbox and may swap any of its files for a symbolic link between our look and our open. So no path of
- * more than one component below the root is ever given to the kernel: each component is opened relative to its parent's
- * descriptor (through /proc/self/fd, which is openat), with O_PATH and O_NOFOLLOW, and looked at only through the
- * descriptor. Links are read and walked by the same rules; what would climb above the root is refused.
+ * A task can replace any file in its sandbox with a symbolic link between a check and an open. Each component is
+ * therefore opened relative to its parent's descriptor (/proc/self/fd acts as openat) with O_PATH and O_NOFOLLOW, and
+ * inspected only through its own descriptor. Links are resolved by the same rules, and paths that escape the root are
+ * rejected.
  *
- * Invariant: every opened descriptor is closed by `close` or by the walk that opened it.
+ * Invariant: every descriptor is closed by `close` or by the walk that opened it.
  */
 import { constants } from 'node:fs';
 import { type FileHandle, open, readlink } from 'node:fs/promises';
@@ -22,12 +22,12 @@ export function pathOfHandle(handle: FileHandle): string {
   return `/proc/self/fd/${handle.fd}`;
 }
 
-/** Names are bytes: as text, those that are not UTF-8 would be others, which nobody finds. */
+/** Joins a directory and a name as bytes, because decoding would corrupt names that are not UTF-8. */
 export function pathIn(directory: string, name: Buffer): Buffer {
   return Buffer.concat([Buffer.from(`${directory}/`), name]);
 }
 
-/** Opens `name` in the directory `parent` itself, a link as a link. Throws what the system says. */
+/** Opens `name` in `parent` without following a link. Throws system errors. */
 function openEntry(parent: FileHandle, name: string): Promise<FileHandle> {
   return open(`${pathOfHandle(parent)}/${name}`, O_PATH | constants.O_NOFOLLOW);
 }
@@ -96,7 +96,7 @@ export async function openBelow(
   }
 }
 
-/** One walk: the stack of directories from the root to where it stands, and what is still ahead. */
+/** The state of one path resolution: the open directories from the root down, and the remaining components. */
 class Walk {
   readonly #stack: FileHandle[] = [];
   #ahead: string[] = [];
@@ -179,7 +179,7 @@ class Walk {
   }
 }
 
-/** undefined: it is no link any more, somebody replaced it. */
+/** Reads a link's target. Returns undefined if the link was concurrently replaced by another kind of file. */
 async function findTarget(path: string): Promise<string | undefined> {
   try {
     return await readlink(path);
@@ -193,7 +193,7 @@ function outside(): Rejection {
   return reject('invalid', 'The path leads outside of the attached directory');
 }
 
-/** What a failed open means to the one who asked; anything else is thrown on. */
+/** Converts an expected open error to a rejection for the client, and rethrows any other error. */
 export function rejectionOfSystemError(error: unknown): Rejection {
   switch ((error as NodeJS.ErrnoException).code) {
     case 'ENOENT':

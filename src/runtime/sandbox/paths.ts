@@ -16,7 +16,7 @@ export interface RunIds {
   readonly frameworkId: string;
   readonly executorId: string;
   readonly containerId: string;
-  /** Of a task in a group: the container of its executor, in whose sandbox that of the task lies. */
+  /** For a task in a group, the executor's container, whose sandbox contains the task's. */
   readonly parentId?: string | undefined;
 }
 
@@ -49,7 +49,7 @@ export function executorDir(workDir: string, ids: Omit<RunIds, 'containerId'>): 
   return `${frameworkDir(workDir, ids)}/executors/${component(ids.executorId)}`;
 }
 
-/** What containers with an image change of it, in directories by their ids. */
+/** Returns the directory that holds the writable image layers, by container id. */
 export function rootsDir(workDir: string): string {
   return `${workDir}/provisioner/roots`;
 }
@@ -62,17 +62,17 @@ export function runDir(workDir: string, ids: RunIds): string {
   return sandboxWithin(around, component(containerId));
 }
 
-/** Of a container within another, in the sandbox of that one. */
+/** Returns the sandbox of a nested container, given its parent's sandbox. */
 export function sandboxWithin(sandboxAround: string, containerId: string): string {
   return `${sandboxAround}/containers/${containerId}`;
 }
 
-/** The other way. */
+/** Returns the parent's sandbox, given that of a nested container. */
 export function sandboxAround(sandboxDir: string): string {
   return dirname(dirname(sandboxDir));
 }
 
-/** By the id of a task in a group, beside the sandboxes of its executor's containers. */
+/** Returns the path of the link from a task id to its nested sandbox. */
 export function taskLink(executorSandbox: string, taskId: string): string {
   return `${executorSandbox}/tasks/${component(taskId)}`;
 }

@@ -1,10 +1,9 @@
 /**
- * Deletes a directory tree that may belong to somebody hostile.
+ * Deletes a directory tree whose owner is untrusted.
  *
- * A path-based recursive delete that runs as root can be led elsewhere: the tree's user swaps a directory for a link
- * between the look and the descent. Here every step is relative to an open directory (see opened-node.ts), so only what
- * is truly in the tree is deleted. A tree deeper than the kernel's path limit is flattened on the way down, so that open
- * descriptors stay few. Deleting goes on past errors and reports the first.
+ * The owner could redirect a path-based delete by replacing a directory with a link, so every step is relative to an
+ * open directory (see opened-node.ts). Trees too deep for the kernel's path limit are flattened, which also limits open
+ * descriptors. Deletion continues after errors and reports the first.
  */
 import { constants, type Dirent, type OpenDirOptions } from 'node:fs';
 import { chmod, type FileHandle, open, opendir, rename, rmdir, unlink } from 'node:fs/promises';
@@ -12,7 +11,7 @@ import { basename, dirname } from 'node:path';
 import { O_PATH, pathIn, pathOfHandle } from './opened-node.js';
 
 const MAX_DEPTH = 64;
-/** Somebody who keeps making deep directories does not keep us for ever. */
+/** Limit on passes, in case a process keeps creating deep directories. */
 const MAX_PASSES = 10_000;
 
 const BY_BYTES = { encoding: 'buffer', bufferSize: 256 } as unknown as OpenDirOptions;
@@ -27,7 +26,7 @@ export function removeTree(path: string): Promise<TreeRemoval> {
   return removeEntry(dirname(path), Buffer.from(basename(path)));
 }
 
-/** The same for what a listing of `directory` found there. */
+/** Like `removeTree`, for an entry whose name is given as bytes. */
 export async function removeEntry(directory: string, name: Buffer): Promise<TreeRemoval> {
   let parent: FileHandle;
   try {
@@ -44,7 +43,7 @@ export async function removeEntry(directory: string, name: Buffer): Promise<Tree
 
 interface Place {
   readonly isDirectory: boolean;
-  /** Of the whole removal. */
+  /** The root of the tree that is being deleted. */
   readonly top: FileHandle;
   readonly depth: number;
 }
@@ -85,7 +84,7 @@ class TreeRemover {
 
   async #empty(directory: FileHandle, top: FileHandle, depth: number): Promise<void> {
     try {
-      // Programs write-protect what they unpack; only root does not mind.
+      // Without root, a read-only directory must be made writable first.
       if (process.geteuid?.() !== 0) await chmod(pathOfHandle(directory), 0o700).catch(() => undefined);
       for await (const entry of await opendir(pathOfHandle(directory), BY_BYTES)) {
         const path = pathIn(pathOfHandle(directory), (entry as unknown as Dirent<Buffer>).name);
@@ -96,7 +95,10 @@ class TreeRemover {
     }
   }
 
-  /** `isDirectory`: when it was listed. One call is enough for a file, and never takes a directory away. */
+  /**
+   * Removes one entry. `isDirectory` comes from the listing; trusting it for files is safe, because unlink never
+   * removes a directory.
+   */
   async #remove(path: Buffer, { isDirectory, top, depth }: Place): Promise<void> {
     try {
       const directory = isDirectory ? await openDirectory(path) : undefined;
@@ -126,7 +128,7 @@ class TreeRemover {
   }
 }
 
-/** undefined: it is none, nor a link to one. */
+/** Opens a directory. Returns undefined for anything else, including a link to a directory. */
 async function openDirectory(path: Buffer): Promise<FileHandle | undefined> {
   try {
     return await open(path, O_PATH | constants.O_DIRECTORY | constants.O_NOFOLLOW);

@@ -1,6 +1,6 @@
 /**
- * The volumes that a container asks for by itself (ContainerInfo.volumes): where it sees each, and which of them are directories of its own sandbox,
- * or of that of the container around it, which all in there can share. Pure. See docs/protocol.md#volumes-of-containers.
+ * Interprets `ContainerInfo.volumes`: the mount point of each volume, and whether its source is in the container's
+ * sandbox or in the parent's, which sibling containers can share. Pure. See docs/protocol.md#volumes-of-containers.
  */
 import { basename, dirname, relative } from 'node:path';
 import { MesoError } from '../../base/error.js';
@@ -60,7 +60,7 @@ export function checkHostMountPoint(path: string): string | Rejection {
     : path;
 }
 
-/** undefined: it is no directory of a sandbox. Throws MesoError LAUNCH_FAILED. */
+/** Resolves a volume whose source is in a sandbox. Returns undefined for other volumes. Throws LAUNCH_FAILED. */
 export function findInSandbox(
   spec: ContainerSpec,
   { asked: { host_path, source }, ...seen }: AskedVolume,
@@ -71,7 +71,7 @@ export function findInSandbox(
   const field = `${FIELD}.source.sandbox_path`;
   const inside = accept(pathInside(source.sandbox_path.path, `${field}.path`));
   if (source.sandbox_path.type !== 'PARENT') return { ...seen, ...directoryOf(spec, inside, seen.readOnly) };
-  // Sandboxes lie in one another as their containers do.
+  // Sandboxes are nested like their containers.
   const above = dirname(spec.sandboxDir);
   if (spec.within === undefined || basename(above) !== 'containers')
     throw new MesoError('LAUNCH_FAILED', `${field}.type PARENT: there is no container around this one`);
@@ -92,7 +92,7 @@ function placeOf({ root }: ContainerSpec, volume: mesos.Volume): string | Reject
   return inSandbox.startsWith('..') ? `/${path}` : containerPathOf(inSandbox, field);
 }
 
-/** In a sandbox, or in the persistent volume that is to be seen there. */
+/** Resolves a sandbox path, or its location in the persistent volume that is mounted there. */
 function directoryOf(
   { sandboxDir, volumes = [] }: Pick<ContainerSpec, 'sandboxDir' | 'volumes'>,
   inside: string,
@@ -101,7 +101,7 @@ function directoryOf(
   const volume = volumes.find(({ containerPath }) => `${inside}/`.startsWith(`${containerPath}/`));
   if (volume === undefined) return { source: sandboxDir, inside, readOnly };
   const rest = inside.slice(volume.containerPath.length + 1);
-  // The directory itself where an operator has named it by a link.
+  // The trailing `/.` follows a link that the operator configured as the disk root.
   return { source: `${volume.source}/.`, inside: rest, readOnly: readOnly || volume.readOnly, isPersistent: true };
 }
 

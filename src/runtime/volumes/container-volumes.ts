@@ -1,6 +1,6 @@
 /**
- * All volumes of a container: once the isolators have said what they bring, finds each on this machine, makes the places at which it is seen, and
- * says how it is mounted there.
+ * Prepares all volumes of a container after the isolators have run: resolves their sources, creates mount points and
+ * returns the mounts.
  */
 
 import { realpath } from 'node:fs/promises';
@@ -25,13 +25,13 @@ interface Surroundings {
   readonly topDir?: string | undefined;
   /** The task's user. */
   readonly owner: Owner;
-  /** Who that is in the container, and on the disk of persistent volumes. */
+  /** The task's uid and gid inside the container, which are also used on persistent volumes. */
   readonly seenAs: Owner;
   readonly hasOtherIds: boolean;
-  /** False: there is no mount namespace, links must do. */
+  /** Whether the container has a mount namespace. Without one, volumes are symbolic links. */
   readonly mounts: boolean;
   readonly isAgentRoot: boolean;
-  /** Directories in which missing ones of the machine are made. */
+  /** Directories below which missing host paths are created. */
   readonly creationDirs: readonly string[];
   /** The user that the task was authorized as. Undefined if it is the agent's own. */
   readonly hostUser: Owner | undefined;
@@ -39,7 +39,7 @@ interface Surroundings {
   readonly imageDirs: readonly string[];
 }
 
-/** `asked`: from `askedVolumes`. Throws MesoError LAUNCH_FAILED. */
+/** Prepares the persistent volumes and those from `askedVolumes`, and returns their mounts. Throws LAUNCH_FAILED. */
 export async function bringVolumes(
   spec: ContainerSpec,
   asked: readonly AskedVolume[],
@@ -84,7 +84,7 @@ export async function bringVolumes(
     return findInSandbox(spec, volume) ?? notFound(volume);
   };
   const found: FoundVolume[] = persistent.map((volume) => ({ ...volume, isPersistent: true }));
-  // One after the other: what the first one makes the next may name.
+  // Resolve sequentially, because a volume may refer to a directory that an earlier one creates.
   for (const volume of asked) found.push(await find(volume));
   const staged = spec.root === undefined ? await stageHostMounts(found, { ...rules, sandboxDir }) : undefined;
   const volumes = staged?.volumes ?? found;

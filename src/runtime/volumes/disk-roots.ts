@@ -1,8 +1,7 @@
 /**
- * Are the disks of --resources there? Asked before an agent announces itself, because later everything takes its word for
- * it: a volume on a disk that is not mounted would lie on another one, and DESTROY empties a MOUNT disk as a whole.
- * Relative roots of PATH disks are the agent's own and are made; all others must be there. Changes nothing else.
- * See docs/protocol.md#persistent-volumes.
+ * Validates the disks of --resources before the agent registers. A volume on an unmounted disk would end up on another
+ * disk, and DESTROY wipes a whole MOUNT disk. Relative roots of PATH disks are created; all others must exist. See
+ * docs/protocol.md#persistent-volumes.
  */
 import { mkdir, readFile, realpath, stat } from 'node:fs/promises';
 import { isAbsolute, normalize } from 'node:path';
@@ -14,11 +13,11 @@ import { rootDirectory } from './volume.js';
 
 interface DiskRoot {
   readonly kind: 'path' | 'mount';
-  /** As it was given. */
+  /** The root path as configured, which may be relative. */
   readonly root: string;
 }
 
-/** Throws MesoError BAD_INPUT, which says what is wrong and what to do. `resources`: as configured. */
+/** Validates the disk roots of the configured resources. Throws BAD_INPUT with the cause and a fix. */
 export async function requireDiskRoots(resources: readonly mesos.Resource[], workDir: string): Promise<void> {
   const disks = resources.flatMap(diskRootOf);
   const real = new Map<DiskRoot, string>();
@@ -26,13 +25,16 @@ export async function requireDiskRoots(resources: readonly mesos.Resource[], wor
   requireApart([...real], await realpath(workDir));
 }
 
-/** Whether something is mounted there, of which `path` is not just a part. Links are followed. */
+/** Whether `path`, after following links, is itself a mount point. */
 export async function isMountPoint(path: string): Promise<boolean> {
   const real = await realpath(path);
   return mountPointsBelow(await readFile('/proc/self/mountinfo', 'utf8'), real).includes(real);
 }
 
-/** None for what has no disk of its own. Throws for what no agent can have. */
+/**
+ * Returns the root of a PATH or MOUNT disk, and nothing for other resources. Throws for resources that cannot be
+ * configured.
+ */
 function diskRootOf({ disk, name, scalar, reservations }: mesos.Resource): readonly DiskRoot[] {
   if (disk?.persistence !== undefined || disk?.volume !== undefined)
     throw unfit('persistent volumes are not configured: they are made with CREATE');
@@ -66,7 +68,7 @@ function requireNamed(
   ]);
 }
 
-/** Where it really is. */
+/** Validates a disk root and returns its real path. */
 async function requireRoot(disk: DiskRoot, workDir: string): Promise<string> {
   const path = rootDirectory(workDir, disk);
   const isOwn = !isAbsolute(disk.root);
@@ -86,7 +88,7 @@ async function requireRoot(disk: DiskRoot, workDir: string): Promise<string> {
   }
 }
 
-/** A whole disk is emptied with its volume: nothing else of the agent may lie in it, and it cannot be two disks. */
+/** Rejects a MOUNT disk that contains the work directory or another disk, because DESTROY wipes all of it. */
 function requireApart(disks: readonly (readonly [DiskRoot, string])[], workDir: string): void {
   for (const [disk, real] of disks) {
     if (disk.kind !== 'mount') continue;

@@ -1,6 +1,6 @@
 /**
- * Volumes that are files or directories of the machine. What a path means is settled once: its links are followed here, and the supervisor follows
- * none, so that nobody who may write on the way to it can lead it elsewhere.
+ * Host path volumes. Symbolic links are resolved once here and never by the supervisor, so a user who can write to a
+ * parent directory cannot redirect the mount.
  */
 import { constants, existsSync } from 'node:fs';
 import { mkdir, open, realpath, stat } from 'node:fs/promises';
@@ -11,17 +11,17 @@ import { isBelow } from '../path-below.js';
 import { makeBelow, type Owner } from '../sandbox/make-below.js';
 import { pathOfHandle } from '../sandbox/opened-node.js';
 
-/** What a volume names of the machine; undefined: it is of another kind. */
+/** Returns a volume's host path, or undefined for other volume types. */
 export function hostPathOf({ host_path, source }: mesos.Volume): string | undefined {
   return host_path?.startsWith('/') === true ? host_path : source?.host_path?.path;
 }
 
 export interface HostPathRules {
-  /** Directories in which one that is missing is made. */
+  /** Directories below which missing host paths are created. */
   readonly creationDirs: readonly string[];
   /** What tasks must not see. */
   readonly hiddenDirs: readonly string[];
-  /** Programs with an image have no devices but their own. */
+  /** Whether device files are allowed. They are not for containers with an image. */
   readonly devices: boolean;
   /** Set for Docker semantics, which create a missing directory. A `hostUser` other than the agent's gets one only in a directory that it owns. */
   readonly createsMissing?: { readonly hostUser: Owner | undefined } | undefined;
@@ -33,7 +33,7 @@ export function checkHostPath(given: string): void {
     throw new MesoError('LAUNCH_FAILED', `the volume '${given}' of this machine is no absolute path without '..'`);
 }
 
-/** The path without links of what is there. Throws MesoError LAUNCH_FAILED. */
+/** Validates a host path, creates it if allowed, and returns its real path. Throws LAUNCH_FAILED. */
 export async function findHostPath(given: string, rules: HostPathRules): Promise<string> {
   const refuse = (why: string, cause?: unknown) =>
     new MesoError('LAUNCH_FAILED', `the volume '${given}' of this machine ${why}`, { cause });
@@ -58,7 +58,7 @@ export async function findHostPath(given: string, rules: HostPathRules): Promise
   return found;
 }
 
-/** With all above it in the directory that operators allow. A link on the way is not followed. */
+/** Creates `path` and its parents below `creationDir`, without following links. */
 async function makeDirectory(path: string, creationDir: string, owner: Owner | undefined): Promise<string> {
   await mkdir(creationDir, { recursive: true });
   const top = await open(creationDir, constants.O_RDONLY | constants.O_DIRECTORY);

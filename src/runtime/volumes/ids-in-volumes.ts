@@ -1,7 +1,7 @@
 /**
- * Persistent volumes outlive their containers, and agents with namespaces/user. So their files have on the disk the ids that they have for the container:
- * a mount shifts them, if the disk can have such. Files of root that nobody on the machine has made may lie there then, programs that make root of
- * whoever runs them among them. So only root gets there from outside.
+ * ID-mapped mounts for persistent volumes. Volumes outlive containers and the namespaces/user setting, so files are
+ * stored with their in-container ids and mapped by the mount, if the file system supports that. A container can then
+ * create root-owned setuid files, so only root may reach the volumes from the host.
  */
 import { chmod, stat } from 'node:fs/promises';
 import { constants } from 'node:os';
@@ -11,14 +11,23 @@ import { runCommand } from '../process/run-command.js';
 
 const PROBE_TIMEOUT_MS = 10_000;
 const { EINVAL, ENOSYS, EOPNOTSUPP, EPERM } = constants.errno;
-/** Of a kernel or disk that has no such mounts. Whatever else goes wrong may be over in a moment, and must not cost a container its wall. */
+/**
+ * Errors which mean that ID-mapped mounts are unsupported. Other errors may be transient and must not disable a
+ * container's user namespace.
+ */
 const LACKS: ReadonlySet<number> = new Set([EINVAL, ENOSYS, EOPNOTSUPP, EPERM]);
 const CLOSED = 0o700;
 const OPEN = 0o755;
-/** What volume.ts makes of a role and an id; a mounted disk is a volume as a whole, and lies where operators want it. */
+/**
+ * Matches the volume directories of volume.ts and captures their `roles` parent. MOUNT disks have operator-chosen paths
+ * and do not match.
+ */
 const OWN_DIRECTORY = /^(.+\/volumes\/roles)\/[^/]+\/[^/]+$/;
 
-/** Why a container cannot see them with other ids than they have on the disk; undefined: it can. Throws MesoError where nobody can tell. */
+/**
+ * Returns why the directories cannot have ID-mapped mounts, or undefined if they can. Throws MesoError if the probe is
+ * inconclusive.
+ */
 export async function findIdsLack(directories: readonly string[], supervisorPath: string): Promise<string | undefined> {
   const { exitStatus, stderr, stdout } = await runCommand(supervisorPath, ['--ids', ...directories], {
     timeoutMs: PROBE_TIMEOUT_MS,
@@ -31,7 +40,10 @@ export async function findIdsLack(directories: readonly string[], supervisorPath
   return `the disk cannot shift owners of ${reason}`;
 }
 
-/** `isNeeded`: whether tasks find their volumes by links, and so need the way. */
+/**
+ * Restricts the volumes' parent directories to root, unless `isNeeded` reports that tasks reach volumes through
+ * symbolic links.
+ */
 export async function closeVolumes(directories: readonly string[], isNeeded: () => boolean): Promise<void> {
   for (const path of waysTo(directories)) if ((await modeOf(path)) !== CLOSED && !isNeeded()) await chmod(path, CLOSED);
 }

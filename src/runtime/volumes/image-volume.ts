@@ -1,6 +1,6 @@
 /**
- * Volumes that are images. Their layers are joined within the container's mount namespace, at a place of their own, and seen from there like any other
- * directory. With the old call of the kernel, which takes a page of options: an image with more layers than that has room for is copied first.
+ * Image volumes. The layers are mounted as an overlay in the container's mount namespace and then bound like any
+ * directory. This uses mount(2), whose options must fit in one page; an image with too many layers is copied instead.
  */
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -8,27 +8,27 @@ import { MesoError } from '../../base/error.js';
 import type { ContainerRoot } from '../containerizer.js';
 import type { MountStep } from '../launcher/launch-plan.js';
 
-/** A page, with what is said beside the layers. */
+/** Limit on the layer paths: one page minus the other mount options. */
 const MOST_BYTES = 3700;
 
 export interface ImageVolume {
-  /** The directory that shows the image. */
+  /** The directory that contains the merged image. */
   readonly source: string;
-  /** Makes it do so. */
+  /** The overlay mount at `source`. Undefined for a copied image. */
   readonly mount?: MountStep | undefined;
 }
 
 interface Rules {
   readonly readOnly: boolean;
   readonly isAgentRoot: boolean;
-  /** The task's user is root there, and nobody outside. */
+  /** Whether the task is root in its user namespace and unprivileged on the host. */
   readonly isNobody: boolean;
 }
 
-/** Whether its layers need no copy. */
+/** Whether the layers can be mounted as an overlay instead of being copied. */
 export function canMountAsVolume({ changesDir = '', layers }: ContainerRoot): boolean {
   const paths = [...layers, changesDir, changesDir, changesDir];
-  // They would end an option, or the name of a layer.
+  // These characters are special in overlayfs mount options.
   return Buffer.byteLength(paths.join(':')) <= MOST_BYTES && !paths.some((path) => /[\\:,]/.test(path));
 }
 

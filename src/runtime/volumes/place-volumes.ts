@@ -1,8 +1,7 @@
 /**
- * Makes the places at which a container sees its volumes: a directory or a file to mount on where it has a mount namespace, else a
- * link to the volume; and what is missing of the directories of sandboxes that are its volumes. A sandbox may belong to
- * somebody who swaps its parts meanwhile, so every step is relative to an open directory and follows no link; the supervisor
- * mounts by the same rule.
+ * Creates the mount points of volumes, or symbolic links if the container has no mount namespace, and missing source
+ * directories in sandboxes. A task may modify the sandbox concurrently, so every step is relative to an open directory
+ * and follows no link. The supervisor mounts by the same rule.
  */
 import { constants } from 'node:fs';
 import { type FileHandle, lstat, open, readlink, stat, symlink, unlink } from 'node:fs/promises';
@@ -19,14 +18,16 @@ const DIRECTORY = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOL
 
 export interface VolumePlaces {
   readonly sandboxDir: string;
-  /** The way to the sandbox below this directory belongs to tasks as well; undefined: all of it is the agent's. */
+  /**
+   * The directory below which tasks control the path to the sandbox. Undefined if the agent controls the whole path.
+   */
   readonly topDir?: string | undefined;
   readonly volumes: readonly FoundVolume[];
-  /** False: there is no mount namespace, a link must do. */
+  /** Whether the container has a mount namespace. Without one, volumes are symbolic links. */
   readonly mounts: boolean;
-  /** Of what is made: the task's user. */
+  /** The task's user, who owns the created entries. */
   readonly owner: Owner;
-  /** The same as persistent volumes know it; default: as the machine does. */
+  /** The owner of entries created in persistent volumes. Defaults to `owner`. */
   readonly ownerInVolumes?: Owner | undefined;
 }
 
@@ -42,7 +43,7 @@ export async function placeVolumes(places: VolumePlaces): Promise<void> {
         inside === undefined
           ? (await stat(source)).isDirectory()
           : await makeSource(await openTop(source, topDir), inside.split('/'), isPersistent ? ownerInVolumes : owner);
-      // Its place in a root of the container's own is made with that.
+      // Absolute mount points are created along with the container's root file system.
       if (containerPath.startsWith('/')) continue;
       const components = containerPath.split('/');
       const last = mounts && isDirectory ? undefined : components.pop();
@@ -62,7 +63,7 @@ export async function placeVolumes(places: VolumePlaces): Promise<void> {
   }
 }
 
-/** What is missing of it, as a directory. Returns whether it is one. */
+/** Creates a missing source as a directory. Returns false if the source is an existing file. */
 async function makeSource(top: FileHandle, components: readonly string[], owner: Owner): Promise<boolean> {
   const above = await makeBelow(top, components.slice(0, -1), owner);
   const last = components.at(-1) ?? '';
@@ -72,7 +73,7 @@ async function makeSource(top: FileHandle, components: readonly string[], owner:
   return !isFile;
 }
 
-/** One that is there does as well; whatever it is, the supervisor follows no link. */
+/** Creates a file as a mount point. Any existing entry is accepted, because the supervisor follows no links. */
 async function makeFile(path: string, owner: Owner): Promise<void> {
   const made = await open(path, 'wx', 0o644).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'EEXIST') throw error;
@@ -85,7 +86,7 @@ async function makeFile(path: string, owner: Owner): Promise<void> {
   }
 }
 
-/** In place of that of an earlier container in the same sandbox. */
+/** Creates a symbolic link, replacing one from an earlier container in the same sandbox. */
 async function link(target: string, path: string): Promise<void> {
   const isLinked = await readlink(path).then(
     () => true,
@@ -95,7 +96,10 @@ async function link(target: string, path: string): Promise<void> {
   await symlink(target, path);
 }
 
-/** Relative where it leads from one sandbox to another around it, or to itself: the task's user may not be let in from above them. */
+/**
+ * Returns a link's target. It is relative within the same or a parent sandbox, because the task's user may not traverse
+ * the directories above.
+ */
 function targetOf({ containerPath, inside, source }: ContainerVolume, sandboxDir: string): string {
   const target = join(source, inside ?? '');
   return isBelow(sandboxDir, source) ? relative(dirname(join(sandboxDir, containerPath)), target) : target;

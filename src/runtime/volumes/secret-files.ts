@@ -1,6 +1,6 @@
 /**
- * Secrets that volumes show, as files that only the agent can reach, in memory where the machine lets us. A container has its own hold on them once it
- * runs, so they go then; what an agent left that was killed goes with the start of the next one.
+ * Writes secret volumes to a directory that is private to the agent, in memory if possible. The files are deleted once
+ * the container has mounted them. Leftovers from a crash are deleted at the next agent start.
  */
 import { createHash } from 'node:crypto';
 import { rmSync } from 'node:fs';
@@ -22,16 +22,16 @@ interface SecretPlace {
 
 export class SecretFiles {
   readonly #directory: string;
-  /** Containers that have some here. */
+  /** Ids of the containers that have secret files. */
   readonly #kept = new Set<string>();
 
-  /** Of one agent: no other one has its `runtimeDir`. */
+  /** `runtimeDir` must be unique to this agent. */
   constructor(runtimeDir: string) {
     this.#directory = placeFor(runtimeDir);
     rmSync(this.#directory, { recursive: true, force: true });
   }
 
-  /** Of its volumes those that are secrets, each as a file that only `owner` can read, if he could get there. */
+  /** Writes each secret volume to a file that only `owner` can read, and returns the paths. */
   async writeAll(
     { containerId, containerInfo }: Pick<ContainerSpec, 'containerId' | 'containerInfo'>,
     owner: Owner,
@@ -54,11 +54,11 @@ export class SecretFiles {
     return path;
   }
 
-  /** Costs nothing for a container that has none. */
+  /** Deletes a container's secret files. Does no I/O if it has none. */
   async remove(containerId: string): Promise<void> {
     if (!this.#kept.delete(containerId)) return;
     await rm(join(this.#directory, containerId), { recursive: true, force: true });
-    // Others may have some there.
+    // This fails while other containers have secrets.
     await rmdir(this.#directory).catch(() => undefined);
   }
 }
@@ -68,6 +68,6 @@ function placeFor(runtimeDir: string): string {
   if (freeInMemory(runtimeDir) !== undefined || freeInMemory(SHARED_MEMORY) === undefined) return own;
   const name = createHash('sha256').update(runtimeDir).digest('hex').slice(0, 16);
   const place = join(SHARED_MEMORY, `mesoctl-secrets-${name}`);
-  // Anybody may have made one of that name.
+  // Any user could have created this name in /dev/shm.
   return isOwn(place, PRIVATE_MODE) ? place : own;
 }

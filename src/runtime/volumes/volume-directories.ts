@@ -1,11 +1,10 @@
 /**
- * Makes and destroys the directories of persistent volumes. A change is carried out in full or undone, and carrying it
- * out again after a crash has the same result, so the agent may repeat what it does not know to be done.
+ * Creates and destroys the directories of persistent volumes. A change completes or is rolled back, and is idempotent,
+ * so the agent can repeat it after a crash.
  *
- * A volume is destroyed by one rename into `destroyed/`, from where its data is deleted: nobody ever sees half of it. Only
- * a mount point cannot be renamed; it is emptied. A new volume is always empty: a directory that holds anything already is
- * refused, because it may be somebody else's data. Deleting never follows a link (remove-tree.ts).
- * See docs/protocol.md#persistent-volumes.
+ * A volume is destroyed by an atomic rename into `destroyed/`, where its data is deleted without following links
+ * (remove-tree.ts). A mount point cannot be renamed and is emptied instead. Creation rejects a non-empty directory,
+ * which may hold another user's data. See docs/protocol.md#persistent-volumes.
  */
 import { constants, type Dirent } from 'node:fs';
 import { chmod, type FileHandle, lstat, mkdir, open, readdir, rename, rmdir } from 'node:fs/promises';
@@ -23,14 +22,14 @@ import {
   volumesDirectory,
 } from './volume.js';
 
-/** Others than the owner have no business in a volume. */
+/** Denies other users access to a volume. */
 const VOLUME_MODE = 0o750;
 const PARENT_MODE = 0o755;
 const DESTROYED = 'destroyed';
 /** Made by mkfs in a file system of its own; its tools want it there. */
 const LOST_AND_FOUND = 'lost+found';
 
-/** Of one operation. */
+/** The volumes that one operation creates and destroys. */
 export interface VolumeChange {
   /** Names the operation, as one path component; the same when it is repeated. */
   readonly key: string;
@@ -41,7 +40,7 @@ export interface VolumeChange {
 export interface VolumeDirectoriesOptions {
   readonly workDir: string;
   readonly logger: Logger;
-  /** Stands in for the kernel's mount table. */
+  /** Replaces the lookup in the kernel's mount table. */
   isMountPoint?(path: string): Promise<boolean>;
 }
 
@@ -56,21 +55,21 @@ export class VolumeDirectories {
     return volumeDirectory(this.#options.workDir, volume);
   }
 
-  /** Throws MesoError DISK; everything is as before then, but for the content of a mount point. */
+  /** Applies a change. On failure, throws DISK and rolls back everything except data deleted from a MOUNT disk. */
   async change({ key, create, destroy }: VolumeChange): Promise<void> {
     await this.#createAll(create);
     await this.#destroyAll(key, destroy);
   }
 
   /**
-   * Gives the top of a volume to the user of a task, and no more than the top. Throws MesoError DISK when it is not there:
-   * an empty one in its place would hide the loss. Returns the directory.
+   * Sets the owner of a volume's top directory, not recursively, and returns its path. Throws DISK if it is missing,
+   * because recreating it would hide the data loss.
    */
   async give(volume: Volume, owner: { readonly uid: number; readonly gid: number } | undefined): Promise<string> {
     const path = this.path(volume);
     try {
       await this.#requireRoot(volume.place);
-      // A mount point may be named by a link of the operator's; below our own directories there are none.
+      // Only the operator's path of a MOUNT disk may be a symbolic link.
       const directory = await openDirectory(volume.place.kind === 'mount' ? `${path}/.` : path);
       try {
         const { uid, gid } = await directory.stat();
@@ -85,7 +84,7 @@ export class VolumeDirectories {
     }
   }
 
-  /** Those without a directory: somebody else removed it, or its disk is not there. */
+  /** Returns the volumes whose directory was deleted externally or whose disk is unavailable. */
   async findMissing(volumes: readonly Volume[]): Promise<readonly Volume[]> {
     const missing: Volume[] = [];
     for (const volume of volumes) {
@@ -100,8 +99,8 @@ export class VolumeDirectories {
   }
 
   /**
-   * What an earlier agent process did not get to delete; `keys` are of operations that will be repeated. Asked before any
-   * change: what lies there later may have to be moved back.
+   * Returns destroyed volumes whose deletion an agent restart interrupted, except those of the operations in `keys`,
+   * which will be repeated. Call it before any change, since later entries may be needed for a rollback.
    */
   async findLeftovers(places: readonly VolumePlace[], keys: ReadonlySet<string>): Promise<readonly string[]> {
     const found: string[] = [];
@@ -114,7 +113,7 @@ export class VolumeDirectories {
     return found;
   }
 
-  /** Leftovers; what cannot be deleted is logged. */
+  /** Deletes the paths from `findLeftovers` and logs failures. */
   async remove(paths: readonly string[]): Promise<void> {
     for (const path of paths) await this.#remove(path);
   }
@@ -123,7 +122,7 @@ export class VolumeDirectories {
     try {
       for (const volume of volumes) await this.#create(volume);
     } catch (error) {
-      // What this or an earlier try made is empty; what holds anything is not ours, and rmdir leaves it alone.
+      // Directories from this or an earlier attempt are empty, and rmdir leaves all others alone.
       for (const volume of volumes)
         if (volume.place.kind !== 'mount') await rmdir(this.path(volume)).catch(() => undefined);
       throw error;
@@ -145,7 +144,7 @@ export class VolumeDirectories {
     }
   }
 
-  /** A disk that is not there (not mounted, say) must not be replaced by a directory on another one. */
+  /** Throws if a disk is missing or unmounted, so that its volumes do not end up on another disk. */
   async #requireRoot(place: VolumePlace): Promise<void> {
     if (place.kind === 'root') return;
     const root = rootDirectory(this.#options.workDir, place);
@@ -188,7 +187,7 @@ export class VolumeDirectories {
   }
 }
 
-/** Durable when it returns. One that exists already is left as it is. */
+/** Creates a directory durably. An existing one is left unchanged. */
 async function makeDirectory(path: string): Promise<void> {
   const parent = dirname(path);
   await mkdir(parent, { recursive: true, mode: PARENT_MODE });
@@ -198,11 +197,11 @@ async function makeDirectory(path: string): Promise<void> {
   } catch (error) {
     if (codeOf(error) !== 'EEXIST' || !(await lstat(path)).isDirectory()) throw error;
   }
-  // Down from the root of the volumes, whose entry for them may be new as well.
+  // Sync all parents up to the disk root, because they may be new too.
   for (let above = parent, level = 0; level < 4; above = dirname(above), level++) await syncDirectory(above);
 }
 
-/** Durable when it returns. What is gone was moved by an earlier try: that is no failure, whatever else fails by now. */
+/** Renames a directory durably. A missing source means that an earlier attempt moved it, and is not an error. */
 async function moveAway(from: string, to: string): Promise<void> {
   if (!(await exists(from))) return;
   await mkdir(dirname(to), { recursive: true, mode: 0o700 });
@@ -211,7 +210,7 @@ async function moveAway(from: string, to: string): Promise<void> {
   await syncDirectory(dirname(from));
 }
 
-/** Only what was moved away: one that is in its place was not. */
+/** Undoes `moveAway`, unless the original path still exists. */
 async function moveBack(from: string, to: string): Promise<void> {
   if (!(await exists(to))) await rename(from, to).catch(() => undefined);
 }

@@ -1,33 +1,36 @@
 /**
- * How volumes are mounted. What is hidden from a task stays hidden in them: volumes that show files of the machine are made of what is still to
- * be seen there once all the rest is mounted. Pure.
+ * Computes the mounts of volumes. Host paths are bound after the masking mounts, so paths that are hidden from a task
+ * stay hidden in its volumes. Pure.
  */
 import type { ContainerSpec, ContainerVolume } from '../containerizer.js';
 import { MS_BIND, MS_NODEV, MS_NOSUID, MS_RDONLY, MS_REC } from '../isolators/clone-flags.js';
 import type { LaunchContribution } from '../isolators/isolator.js';
 import type { MountStep } from '../launcher/launch-plan.js';
 
-/** A volume whose place on the machine is known. */
+/** A volume whose source on the host has been resolved. */
 export interface FoundVolume extends ContainerVolume {
-  /** It shows files of the machine. `source` has no links, and none is followed that comes later. */
+  /** Whether the source is a host path. `source` is then a real path, and links that appear later are not followed. */
   readonly ofMachine?: boolean | undefined;
-  /** It is persistent: whoever has it later knows its files by the ids that they have for this container. */
+  /** Whether this is a persistent volume, whose files are stored with their in-container uids and gids. */
   readonly isPersistent?: boolean | undefined;
   /** Whether a volume driver has mounted it. */
   readonly isOfDriver?: boolean | undefined;
-  /** It is a file that tasks cannot reach otherwise. */
+  /** Whether the source is a secret file, which tasks cannot reach otherwise. */
   readonly isSecret?: boolean | undefined;
-  /** It shows an image, by this mount unless that is a copy. */
+  /** Set for an image volume. `mount` is its overlay, or undefined if the image was copied. */
   readonly image?: { readonly mount?: MountStep | undefined } | undefined;
 }
 
 interface Surroundings {
-  /** What hides parts of the machine from a container that has a root file system of its own; else the isolators have mounted it. */
+  /**
+   * Mounts that mask host paths for a container with its own root file system. For other containers, the isolators
+   * mount them.
+   */
   readonly hiding: readonly MountStep[];
   readonly isTaskRoot: boolean;
   /** Whether the container may have all the rights of the agent to the host's files. */
   readonly isHostRoot: boolean;
-  /** The ids of its users are others on the machine. */
+  /** Whether a user namespace maps the container's ids to different host ids. */
   readonly hasOtherIds: boolean;
 }
 
@@ -36,7 +39,8 @@ export function mountVolumes(
   volumes: readonly FoundVolume[],
   { hasOtherIds, hiding, isHostRoot, isTaskRoot }: Surroundings,
 ): LaunchContribution {
-  // Images can hold any device, and programs that make root of whoever runs them; in an image those of the machine find settings of the task's making.
+  // Images can contain devices and setuid programs. Inside an image, the host's setuid programs would read
+  // configuration that the task controls.
   const foreign = MS_NODEV | (isTaskRoot ? 0 : MS_NOSUID);
   const isForeign = ({ image, ofMachine }: FoundVolume) => image !== undefined || (ofMachine && root !== undefined);
   const mount = (volume: FoundVolume, target: string): MountStep => {
@@ -62,7 +66,7 @@ export function mountVolumes(
       .filter(({ containerPath }) => containerPath.startsWith('/'))
       .map((volume) => {
         const step = mount(volume, volume.containerPath);
-        // Before our directories are hidden, as it lies there.
+        // A secret is mounted before the agent's directories, which contain it, are masked.
         if (volume.isSecret === true) return step;
         if (docker === undefined) return { inside: '', ...step };
         // A driver may have mounted a read-only file system.

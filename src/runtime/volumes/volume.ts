@@ -6,7 +6,10 @@ import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isPathComponent } from '../sandbox/paths.js';
 
-/** `root` and `path`: a directory of its own below the root; `mount`: the whole mount point, whatever its id. */
+/**
+ * The disk of a volume. On `root` and `path` disks each volume has a subdirectory; on a `mount` disk it is the whole
+ * mount point.
+ */
 export type VolumePlace =
   | { readonly kind: 'root' }
   | { readonly kind: 'path'; readonly root: string }
@@ -18,13 +21,13 @@ export interface Volume {
   readonly place: VolumePlace;
 }
 
-/** How one task sees one volume. */
+/** One task's mount of a persistent volume. */
 export interface VolumeUse {
   readonly volume: Volume;
-  /** Below the sandbox, without `.` and empty components. */
+  /** The normalized mount point, relative to the sandbox. */
   readonly containerPath: string;
   readonly readOnly: boolean;
-  /** Other tasks may be using it: it does not change its owner under them. */
+  /** Whether other tasks may use the volume. Its owner is not changed while they do. */
   readonly shared: boolean;
 }
 
@@ -32,7 +35,10 @@ const CONTAINER_PATH = 'disk.volume.container_path';
 /** Names that the supervisor opens in every sandbox. */
 const LOG_NAMES: readonly string[] = ['stdout', 'stderr'];
 
-/** undefined: no persistent volume. `resource` is in stack format. */
+/**
+ * Returns the persistent volume of a resource, or undefined if it is not one. `resource` must be in reservation stack
+ * format.
+ */
 export function volumeOf(resource: mesos.Resource): Volume | Rejection | undefined {
   const { disk } = resource;
   if (disk?.persistence === undefined) return undefined;
@@ -44,7 +50,7 @@ export function volumeOf(resource: mesos.Resource): Volume | Rejection | undefin
   return isRejection(place) ? place : { role, id, place };
 }
 
-/** Tells volumes of one agent apart, whatever their size. */
+/** Returns a key that identifies a volume on an agent, independent of its size. */
 export function volumeKey({ role, id, place }: Volume): string {
   return JSON.stringify([role, id, place.kind, place.kind === 'root' ? '' : place.root]);
 }
@@ -53,7 +59,7 @@ export function describeVolume({ role, id }: Volume): string {
   return `volume '${id}' of role '${role}'`;
 }
 
-/** Where volumes can lie on an agent with these resources. */
+/** Returns the disks that can hold volumes on an agent with these resources. */
 export function findPlaces(resources: readonly mesos.Resource[]): readonly VolumePlace[] {
   const places = new Map<string, VolumePlace>([['root', { kind: 'root' }]]);
   for (const { disk } of resources) {
@@ -63,12 +69,12 @@ export function findPlaces(resources: readonly mesos.Resource[]): readonly Volum
   return [...places.values()];
 }
 
-/** The directory that is the disk. */
+/** Returns the root directory of a disk. */
 export function rootDirectory(workDir: string, place: VolumePlace): string {
   return place.kind === 'root' ? workDir : absoluteRoot(workDir, place.root);
 }
 
-/** Where volumes of a root lie. */
+/** Returns the directory that holds a disk's volumes. */
 export function volumesDirectory(workDir: string, place: VolumePlace): string {
   const root = rootDirectory(workDir, place);
   return place.kind === 'mount' ? root : `${root}/volumes`;
@@ -80,7 +86,10 @@ export function volumeDirectory(workDir: string, { role, id, place }: Volume): s
   return place.kind === 'mount' ? directory : `${directory}/roles/${roleDirectory(role)}/${id}`;
 }
 
-/** How a task with these resources sees its volumes, or why it cannot. Resources in stack format; others are left out. */
+/**
+ * Returns the persistent volume mounts of a task's resources, or a rejection. Resources must be in reservation stack
+ * format; those that are not volumes are ignored.
+ */
 export function volumeUsesOf(resources: readonly mesos.Resource[]): readonly VolumeUse[] | Rejection {
   const uses: VolumeUse[] = [];
   for (const resource of resources) {
@@ -100,7 +109,7 @@ function volumeUseOf(resource: mesos.Resource): VolumeUse | Rejection | undefine
   return { volume, containerPath, readOnly: mounted?.mode === 'RO', shared: resource.shared !== undefined };
 }
 
-/** The first two volumes of a task that would lie in one another. */
+/** Returns a rejection for the first two mount points that are equal or nested. */
 export function findOverlap(
   uses: readonly Pick<VolumeUse, 'containerPath'>[],
   field = CONTAINER_PATH,
@@ -117,7 +126,7 @@ export function findOverlap(
   return undefined;
 }
 
-/** Where in its sandbox a task sees a volume. `field` names it in a refusal. */
+/** Validates and normalizes a mount point in the sandbox. `field` names it in errors. */
 export function containerPathOf(given: string, field = CONTAINER_PATH): string | Rejection {
   const refuse = (why: string) => reject('invalid', `${field} '${given}' ${why}`);
   if (given.startsWith('/')) return refuse('is absolute: a task without an image sees its volumes in its sandbox');
@@ -127,7 +136,7 @@ export function containerPathOf(given: string, field = CONTAINER_PATH): string |
   return LOG_NAMES.includes(path.split('/')[0] ?? '') ? refuse('is where the output of the task goes') : path;
 }
 
-/** A path below some directory, without `.` and empty components; empty: the directory itself. */
+/** Validates and normalizes a relative path. The empty string stands for the base directory. */
 export function pathInside(given: string, field: string): string | Rejection {
   const refuse = (why: string) => reject('invalid', `${field} '${given}' ${why}`);
   if (given.startsWith('/')) return refuse('is absolute');
@@ -153,7 +162,7 @@ function placeOf(source: mesos.Resource_DiskInfo_Source | undefined): VolumePlac
   }
 }
 
-/** Names of roles have no blanks, so no two roles share a directory. */
+/** Replaces slashes with spaces. Role names contain no spaces, so directories cannot collide. */
 function roleDirectory(role: string): string {
   return role.replaceAll('/', ' ');
 }

@@ -1,9 +1,12 @@
-/** The files in which an archive holds an image, in a tar or in a directory. Names are relative, and lead nowhere else. */
+/**
+ * Read access to the files of an image archive, which is a tar file or a directory. Names are relative and cannot
+ * escape it.
+ */
 import type { Bytes } from '../../archive/byte-reader.js';
 import { ImageFailure } from '../image-source.js';
 
 export interface ArchiveFiles {
-  /** undefined: there is no such file. */
+  /** Returns a file, or undefined if it does not exist. */
   find(name: string): ArchiveFile | undefined;
   close(): void;
 }
@@ -13,10 +16,10 @@ export interface ArchiveFile {
   bytes(): Bytes;
 }
 
-/** Of configurations and manifests. */
+/** Size limit for configurations and manifests. */
 const MAX_BYTES = 16 << 20;
 
-/** undefined: there is no such file. Throws ImageFailure for one that is too large to be what it should be. */
+/** Reads a metadata file, or returns undefined if it is missing. Throws ImageFailure if it exceeds the size limit. */
 export async function readWhole(files: ArchiveFiles, name: string): Promise<Buffer | undefined> {
   const file = files.find(name);
   if (file === undefined) return undefined;

@@ -1,14 +1,14 @@
-/** Which of the images in an archive is meant. Pure. */
+/** Selects the requested image among those in an archive. Pure. */
 import { type FoundImage, ImageFailure, type LayerPlace } from '../image-source.js';
 
 const MAX_SHOWN = 5;
 
-/** With the file of the archive that holds each layer. */
+/** An image in an archive, with the file name of each layer. */
 export interface ArchivedImage extends FoundImage {
   readonly layers: readonly (LayerPlace & { readonly file: string })[];
 }
 
-/** The one of that name; where there is but one, that one: who named the archive meant it. Throws ImageFailure. */
+/** Returns the image with that name, or the archive's only image regardless of its name. Throws ImageFailure. */
 export function chooseImage<T extends { readonly names: readonly string[] }>(images: readonly T[], name: string): T {
   const wanted = plainName(name);
   const named = images.find(({ names }) => names.some((own) => plainName(own) === wanted));
@@ -19,7 +19,7 @@ export function chooseImage<T extends { readonly names: readonly string[] }>(ima
   throw new ImageFailure(`is not in its archive, which has ${known.join(', ') || 'no images with names'}`);
 }
 
-/** As people write it: `docker.io/library/busybox:latest` is `busybox`. */
+/** Shortens a name to its familiar form: `docker.io/library/busybox:latest` becomes `busybox`. */
 function plainName(name: string): string {
   return name
     .replace(/^(index\.)?docker\.io\//, '')

@@ -1,4 +1,4 @@
-/** The files of an image that lie unpacked in a directory. No link in it is followed: it may have come from anywhere. */
+/** Reads an unpacked image archive from a directory. Links are not followed, because the content is untrusted. */
 import { closeSync, constants, fstatSync, openSync, realpathSync } from 'node:fs';
 import { ArchiveFailure } from '../../archive/archive-failure.js';
 import { DirectoryStack } from '../../archive/directory-stack.js';
@@ -37,7 +37,7 @@ export class DirectoryFiles implements ArchiveFiles {
       if (fstatSync(descriptor).isFile()) return descriptor;
       closeSync(descriptor);
     } catch {
-      // As good as missing.
+      // An unreadable file is treated as missing.
     }
     return undefined;
   }

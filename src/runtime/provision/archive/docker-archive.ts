@@ -11,7 +11,7 @@ interface SavedImage {
   readonly layers: readonly string[];
 }
 
-/** undefined: it is no such archive. Throws ImageFailure. */
+/** Reads an image from a `docker save` archive. Returns undefined for other formats. Throws ImageFailure. */
 export async function readDockerArchive(files: ArchiveFiles, name: string): Promise<ArchivedImage | undefined> {
   const list = await readWhole(files, 'manifest.json');
   if (list === undefined) return undefined;

@@ -1,15 +1,15 @@
-/** An image layout of OCI: `index.json` leads to manifests, and everything lies in `blobs/` by its digest. */
+/** Reads an OCI image layout, in which `index.json` refers to manifests and `blobs/` holds all content by digest. */
 import { digestOf } from '../digest.js';
 import { ImageFailure } from '../image-source.js';
 import { choosePlatform, type Descriptor, type ImageManifest, layersOf, readManifest } from '../manifest.js';
 import { type ArchiveFiles, readWhole } from './archive-files.js';
 import { type ArchivedImage, chooseImage } from './choose-image.js';
 
-/** An index may lead to another one. */
+/** Maximum depth of nested indexes. */
 const MAX_INDEXES = 3;
 const NAMES = ['io.containerd.image.name', 'org.opencontainers.image.ref.name'];
 
-/** undefined: it is no such archive. Throws ImageFailure. */
+/** Reads an image from an OCI layout. Returns undefined for other formats. Throws ImageFailure. */
 export async function readOciLayout(files: ArchiveFiles, name: string): Promise<ArchivedImage | undefined> {
   const bytes = await readWhole(files, 'index.json');
   if (bytes === undefined) return undefined;
@@ -19,7 +19,7 @@ export async function readOciLayout(files: ArchiveFiles, name: string): Promise<
   return { digest, config, layers };
 }
 
-/** Of entries for several platforms none has a name of its own. */
+/** Selects an index entry by name, or by platform if no entry has a name. */
 function chooseEntry(bytes: Buffer, name: string): Descriptor {
   const index = readManifest(bytes);
   if (index.kind !== 'index') throw new ImageFailure('has an archive whose index.json is none');
@@ -28,7 +28,7 @@ function chooseEntry(bytes: Buffer, name: string): Descriptor {
   return entries.every(({ names }) => names.length === 0) ? choosePlatform(index) : chooseImage(entries, name);
 }
 
-/** Some write whole names, others tags only. */
+/** Returns the names of each index entry. Some tools annotate full names, others only tags. */
 function namesIn(bytes: Buffer, wanted: string): readonly (readonly string[])[] {
   const { manifests } = JSON.parse(bytes.toString('utf8')) as {
     readonly manifests: readonly { readonly annotations?: Readonly<Record<string, unknown>> | null }[];

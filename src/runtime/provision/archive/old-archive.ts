@@ -1,6 +1,6 @@
 /**
- * What `docker save` wrote before version 1.10, and what Mesos asks for: `repositories` leads to the upper layer, each layer to the one below it.
- * Layers have no digests there, so they are read once for these.
+ * Reads the `docker save` format from before Docker 1.10, which Mesos requires. `repositories` names the top layer, and
+ * each layer its parent. The format has no digests, so layers are read once to compute them.
  */
 import { DigestSum, digestOf } from '../digest.js';
 import { ImageFailure } from '../image-source.js';
@@ -11,7 +11,7 @@ import type { ArchivedImage } from './choose-image.js';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** undefined: it is no such archive. Throws ImageFailure. */
+/** Reads an image from a legacy archive. Returns undefined for other formats. Throws ImageFailure. */
 export async function readOldArchive(
   files: ArchiveFiles,
   reference: ImageReference,
@@ -30,7 +30,7 @@ export async function readOldArchive(
   return { digest: digestOf(config), config, layers };
 }
 
-/** The base first. */
+/** Returns the layer ids from the base layer up to `top`. */
 async function chainFrom(files: ArchiveFiles, top: string): Promise<readonly string[]> {
   const chain: string[] = [];
   for (let id: unknown = top; typeof id === 'string' && id !== ''; ) {
@@ -58,7 +58,7 @@ async function readJson(files: ArchiveFiles, name: string): Promise<Fields | und
     const value: unknown = JSON.parse(bytes.toString('utf8'));
     if (typeof value === 'object' && value !== null) return value as Fields;
   } catch {
-    // Told below.
+    // The error below covers invalid JSON too.
   }
   throw new ImageFailure(`has an archive whose ${JSON.stringify(name)} is none`);
 }

@@ -49,7 +49,10 @@ class ArchiveImage implements ImageSource {
   }
 }
 
-/** Archives of today say the same in two or three of these forms; the first has the digests that registries know. */
+/**
+ * Tries each archive format. Current archives contain several; OCI comes first because its digests match those of
+ * registries.
+ */
 async function readArchive(files: ArchiveFiles, reference: ImageReference): Promise<ArchivedImage> {
   const name = canonicalName(reference);
   const image =

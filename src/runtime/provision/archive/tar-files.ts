@@ -1,4 +1,4 @@
-/** The files in a tar on the disk, found by one look at its headers. */
+/** Random access to the files of a tar archive, indexed in one pass over its headers. */
 import { appendFileSync, closeSync, fstatSync, openSync, readSync, writeFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import type { Bytes } from '../../archive/byte-reader.js';
@@ -10,9 +10,9 @@ import { bytesOf } from '../../fetcher/fetch-source.js';
 import { ImageFailure } from '../image-source.js';
 import type { ArchiveFile, ArchiveFiles } from './archive-files.js';
 
-/** Of an image with 500 layers, several times over. */
+/** Maximum number of files, several times what an image with 500 layers needs. */
 const MAX_FILES = 20_000;
-/** `docker save` of old names a layer that comes twice by a link. */
+/** Maximum length of a link chain. Old versions of `docker save` store a repeated layer as a link. */
 const MAX_LINKS = 8;
 
 type Entry = { readonly start: number; readonly size: number } | { readonly target: string };

@@ -1,4 +1,4 @@
-/** One directory that holds what an overlay of layers would show: for machines that have no overlay there. */
+/** The copy backend, which flattens layers into one directory where overlayfs is unavailable. */
 import { createReadStream, ftruncateSync, lstatSync, readdirSync, readlinkSync, type Stats } from 'node:fs';
 import { DirectoryStack } from '../../archive/directory-stack.js';
 import { textOfName } from '../../archive/raw-name.js';
@@ -18,7 +18,7 @@ export interface CopyJob {
   readonly layersDir: string;
   /** Diff ids, the base first. */
   readonly layers: readonly string[];
-  /** Parents first. */
+  /** Directories whose owner and mode are set after the copy, parents first. */
   readonly directories: readonly PlacedDirectory[];
   /** An empty directory. */
   readonly target: string;
@@ -41,12 +41,12 @@ export async function copyLayers({ directories, layers, layersDir, target }: Cop
   }
 }
 
-/** Of one layer over what those below it left. */
+/** Copies one layer over the result of the lower layers. */
 class LayerCopy {
   readonly #source: DirectoryStack;
   readonly #opaque: ReadonlySet<string>;
   readonly #attributes = new Map<string, FileAttribute[]>();
-  /** The first name of a file that has several. */
+  /** A copied path for each inode, used to recreate hard links. */
   readonly #firstNames = new Map<number, string>();
 
   constructor(
@@ -117,7 +117,7 @@ function factsOf({ gid, mode, mtimeMs, uid }: Stats): NodeFacts {
   return { mode: mode & 0o7777, uid, gid, mtimeSecs: mtimeMs / 1000 };
 }
 
-/** Those of the devices that layers may have are small. */
+/** Splits a device number. This simple form suffices for the small numbers that layers may contain. */
 function numbersOf(rdev: number): { readonly major: number; readonly minor: number } {
   return { major: rdev >> 8, minor: rdev & 0xff };
 }

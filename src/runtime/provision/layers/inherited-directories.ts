@@ -1,13 +1,14 @@
 /**
- * Many programs write layers that have `tmp/file` and nothing on `tmp/`. An overlay would show that directory as the layer happens to have it;
- * it should stay as the layers below have it. So containers get such directories, and those above them, with what they change.
+ * Many tools write layers that contain `tmp/file` but no entry for `tmp/`. Overlayfs would then show the implicit
+ * directory's owner and mode instead of those from lower layers. Such directories and their parents are therefore
+ * created in the container's upper layer.
  */
 import { lstatSync } from 'node:fs';
 import { DirectoryStack } from '../../archive/directory-stack.js';
 import { type LayerFacts, type Ownership, type PlacedDirectory, treeOf } from '../store/layer-facts.js';
 
 const USUAL: Ownership = { mode: 0o755, uid: 0, gid: 0 };
-/** An image that has more of them is made to keep us busy. */
+/** Limit on implicit directories, as protection against malicious images. */
 const MAX_DIRECTORIES = 10_000;
 
 export interface KnownLayer {
@@ -15,7 +16,9 @@ export interface KnownLayer {
   readonly facts: LayerFacts;
 }
 
-/** With `/`, which is the first. `layers`: the base first. */
+/**
+ * Returns the directories to create in the upper layer, starting with the root. `layers` starts with the base layer.
+ */
 export function findInheritedDirectories(layersDir: string, layers: readonly KnownLayer[]): readonly PlacedDirectory[] {
   const topFirst = layers.toReversed().map(({ diffId, facts }) => new SeenLayer(treeOf(layersDir, diffId), facts));
   try {
@@ -29,7 +32,7 @@ export function findInheritedDirectories(layersDir: string, layers: readonly Kno
   }
 }
 
-/** Whether a container would see something else than it should. */
+/** Whether an implicit directory would mask a different owner or mode from a lower layer. */
 function isInherited(path: string, topFirst: readonly SeenLayer[]): boolean {
   const upper = topFirst.find((layer) => layer.look(path) !== 'nothing');
   if (upper?.look(path) !== 'implied') return false;
@@ -46,7 +49,7 @@ function findOwnership(path: string, topFirst: readonly SeenLayer[]): Ownership 
   return undefined;
 }
 
-/** `a/b/c`: `a`, `a/b` and itself. */
+/** Returns a path's ancestors and the path itself: `a`, `a/b`, `a/b/c`. */
 function withParents(path: string): readonly string[] {
   const components = path.split('/');
   return components.map((_, i) => components.slice(0, i + 1).join('/'));
@@ -63,7 +66,7 @@ class SeenLayer {
     this.#opaque = new Set(opaque);
   }
 
-  /** `hidden`: no directory there, and none below it is seen. */
+  /** Looks up a directory in this layer. `hidden` means that a non-directory masks the lower layers. */
   look(path: string): Ownership | 'implied' | 'hidden' | 'nothing' {
     if (this.#implied.has(path)) return 'implied';
     const components = path === '' ? [] : path.split('/');
@@ -76,7 +79,7 @@ class SeenLayer {
     }
   }
 
-  /** Whether nothing of layers below is seen there. */
+  /** Whether the path is at or below an opaque directory. */
   hides(path: string): boolean {
     return this.#opaque.size > 0 && withParents(path).some((above) => this.#opaque.has(above));
   }

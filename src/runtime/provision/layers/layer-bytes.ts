@@ -1,4 +1,4 @@
-/** The bytes of a layer on their way: counted and hashed as they come, unpacked by what they are, hashed again. */
+/** Decompresses a layer stream while counting its bytes and hashing both the compressed and the uncompressed data. */
 import type { Bytes } from '../../archive/byte-reader.js';
 import { HEAD_BYTES, packingOf, unpacked } from '../../archive/packing.js';
 import { DigestSum } from '../digest.js';
@@ -13,7 +13,7 @@ export class LayerBytes {
     private readonly onBytes: (count: number) => void,
   ) {}
 
-  /** The plain tar. Throws ImageFailure where it ends otherwise than it should. */
+  /** Streams the uncompressed tar. Throws ImageFailure if the blob exceeds its declared size. */
   async *plain(source: Bytes): AsyncGenerator<Buffer> {
     for await (const piece of await plainBytes(this.#counted(source))) {
       this.#plain.add(piece);
@@ -21,7 +21,7 @@ export class LayerBytes {
     }
   }
 
-  /** After the end. Throws ImageFailure. */
+  /** Verifies both digests after the stream is consumed. Throws ImageFailure. */
   check(): void {
     const { diffId, digest } = this.layer;
     const packed = this.#packed.take();

@@ -1,8 +1,8 @@
 /**
- * The directory of a layer in the making, written as an overlay file system reads it: what the layer deletes is a device 0:0, a directory that
- * hides those below it has an attribute. Nothing outside of it is ever written (directory-stack.ts).
+ * Writes a layer directory in overlayfs format: a whiteout is a 0:0 device, and an opaque directory has an extended
+ * attribute. Nothing is written outside the directory (directory-stack.ts).
  *
- * Names may be any bytes (raw-name.ts). The order of the calls is that of the archive, and later ones win.
+ * Names may be arbitrary bytes (raw-name.ts). Calls follow the archive's order, and later entries replace earlier ones.
  */
 import {
   closeSync,
@@ -41,14 +41,14 @@ export interface NodeFacts extends Ownership {
 
 export class LayerTree {
   readonly #written: DirectoryStack;
-  /** Where the files are that get second names. */
+  /** A second stack, for resolving the sources of hard links. */
   readonly #named: DirectoryStack;
   readonly #reserve: DiskReserve;
   readonly #directories = new Map<string, NodeFacts>();
   readonly #implied = new Set(['']);
   readonly #opaque = new Set<string>();
   readonly #attributes = new Map<string, FileAttribute[]>();
-  /** Others can neither give files away nor make devices. */
+  /** Only root can change owners and create devices. */
   readonly #isRoot = process.getuid?.() === 0;
 
   constructor(
@@ -67,7 +67,7 @@ export class LayerTree {
     return [...parents, ...components.slice(-1)].join('/') || '.';
   }
 
-  /** Its data follows by `write`; `closeFile` ends it. */
+  /** Creates a file and returns its descriptor for `write` and `closeFile`. */
   createFile(path: string): number {
     return this.#make(path, (place) => openSync(place, O_CREAT | O_EXCL | O_NOFOLLOW | O_WRONLY, 0o600));
   }
@@ -82,7 +82,7 @@ export class LayerTree {
     closeSync(file);
   }
 
-  /** `source`: a path to a file that nobody changes. Where the file system can, both share their data. */
+  /** Copies an immutable file, as a reflink if the file system supports it. */
   copyFile(path: string, source: Buffer, size: number, facts: NodeFacts): void {
     this.#reserve.spend(size, 0);
     const file = this.#make(path, (place) => {
@@ -92,13 +92,16 @@ export class LayerTree {
     this.closeFile(file, facts);
   }
 
-  /** With all that is in it. */
+  /** Removes a path recursively. */
   remove(path: string): void {
     const components = componentsOf(path);
     if (this.#look(components) !== undefined) this.#remove(components);
   }
 
-  /** What it is to be like is seen to at the end: its files change its time, and it may be closed to its owner. */
+  /**
+   * Creates a directory. `finish` applies its metadata, because new entries change its mtime and its mode may deny
+   * writes.
+   */
   async makeDirectory(path: string, facts: NodeFacts): Promise<void> {
     const components = componentsOf(path);
     const existing = components.length === 0 ? undefined : this.#look(components);
@@ -118,7 +121,7 @@ export class LayerTree {
     });
   }
 
-  /** A second name of a file of this layer. */
+  /** Creates a hard link to a file of this layer. */
   makeSecondName(path: string, existing: string): void {
     const [parents, name] = splitPath(existing);
     const source = () => this.#named.place(this.#named.enter(parents), name);
@@ -143,7 +146,7 @@ export class LayerTree {
     }
   }
 
-  /** The file of that name in layers below is deleted. One of this layer stays, whichever comes first in the archive. */
+  /** Hides a path of lower layers. An entry of this layer with the same name remains, regardless of archive order. */
   async makeWhiteout(path: string): Promise<void> {
     const components = componentsOf(path);
     const existing = this.#look(components);
@@ -151,12 +154,14 @@ export class LayerTree {
     else if (existing.isDirectory()) await this.#makeOpaque(components);
   }
 
-  /** Of that directory nothing is seen of layers below. */
+  /** Marks a directory as opaque, which hides its content in lower layers. */
   async hideBelow(path: string): Promise<void> {
     await this.#makeOpaque(componentsOf(path));
   }
 
-  /** Left out where this file system has none, and what only root can give: an image does without them as well as it can. */
+  /**
+   * Sets an extended attribute. It is skipped if the file system lacks support or a non-root agent lacks permission.
+   */
   async setAttribute(path: string, name: string, value: string): Promise<void> {
     const components = componentsOf(path);
     try {
@@ -170,7 +175,7 @@ export class LayerTree {
     this.#attributes.set(file, [...(this.#attributes.get(file) ?? []), { path: file, name, value }]);
   }
 
-  /** Nothing comes any more. */
+  /** Applies the deferred directory metadata and returns the layer's metadata. */
   finish(): Omit<LayerFacts, 'bytes'> {
     const deepestFirst = [...this.#directories].sort(([a], [b]) => depthOf(b) - depthOf(a));
     for (const [path, facts] of deepestFirst) {
@@ -197,7 +202,10 @@ export class LayerTree {
     this.#opaque.add(components.join('/'));
   }
 
-  /** `least`: without these rights of its owner, who is not root could neither copy nor delete it. */
+  /**
+   * Applies owner, mode and mtime. Without root, the mode bits in `least` are added so that the agent can still copy
+   * and delete the entry.
+   */
   #own(descriptor: number, { gid, mode, mtimeSecs, uid }: NodeFacts, least: number): void {
     if (this.#isRoot) fchownSync(descriptor, uid, gid);
     fchmodSync(descriptor, this.#isRoot ? mode : mode | least);
@@ -213,7 +221,7 @@ export class LayerTree {
     }
   }
 
-  /** Where something new goes. What had that name is gone then. */
+  /** Removes any existing entry at `path` and returns the location for a new one. */
   #free(path: string): Buffer {
     const components = componentsOf(path);
     if (components.length === 0) throw noFileName(path);
@@ -232,7 +240,7 @@ export class LayerTree {
     this.#attributes.delete(components.join('/'));
   }
 
-  /** Earlier ones may have been replaced, or those above them. */
+  /** Whether a path is still a directory. Later entries may have replaced it or a parent. */
   #isDirectory(path: string): boolean {
     const [parents, name] = splitPath(path);
     try {

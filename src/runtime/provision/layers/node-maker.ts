@@ -1,8 +1,8 @@
-/** Devices and extended attributes, which Node cannot make: asks `mesoctl-supervisor --nodes`. */
+/** Creates devices and extended attributes through `mesoctl-supervisor --nodes`, because Node has no such calls. */
 import { SystemHelper } from '../../process/system-helper.js';
 
 export interface Device {
-  /** As in stat(2), with the type. */
+  /** The stat(2) mode, including the file type. */
   readonly mode: number;
   readonly major: number;
   readonly minor: number;
@@ -11,12 +11,15 @@ export interface Device {
 export class NodeMaker {
   readonly #helper = new SystemHelper(['--nodes']);
 
-  /** `path`: below /proc/self/fd of this process. Its last part is not followed. Throws what the system says, with its code. */
+  /**
+   * Sets an extended attribute without following a final link. `path` must be below /proc/self/fd. Throws system
+   * errors.
+   */
   setAttribute(path: Buffer, name: string, value: Buffer): Promise<void> {
     return this.#helper.ask('xattr', requestOf('xattr', path, [name, value.toString('hex')]));
   }
 
-  /** As setAttribute. */
+  /** Creates a device node. The path rules and errors are those of `setAttribute`. */
   makeDevice(path: Buffer, { major, minor, mode }: Device): Promise<void> {
     return this.#helper.ask('mknod', requestOf('mknod', path, [mode.toString(8), `${major}`, `${minor}`]));
   }

@@ -1,4 +1,4 @@
-/** A layer on its way into the store: unpacked aside, checked, then there in one step. */
+/** Adds a layer to the store: unpacks it in a staging directory, verifies it and renames it into place. */
 import { mkdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { messageOf } from '../../../base/error.js';
@@ -11,7 +11,10 @@ import { NodeMaker } from './node-maker.js';
 import { unpackLayer } from './unpack-layer.js';
 
 export interface LayerDirs {
-  /** Made here, and left as it is where the layer fails. On the same file system as the other. */
+  /**
+   * The staging directory, on the same file system as `layersDir`. It is created if missing and is not cleaned up on
+   * failure.
+   */
   readonly stagingDir: string;
   readonly layersDir: string;
 }

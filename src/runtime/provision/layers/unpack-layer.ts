@@ -1,4 +1,4 @@
-/** Unpacks the plain tar of a layer as it comes: what the entries of images mean (OCI image specification, "layer"). */
+/** Extracts a layer's uncompressed tar stream according to the OCI image specification ("layer"). */
 import { constants, ftruncateSync } from 'node:fs';
 import { ArchiveFailure } from '../../archive/archive-failure.js';
 import type { Bytes } from '../../archive/byte-reader.js';
@@ -6,10 +6,10 @@ import { type TarEntry, TarReader } from '../../archive/tar-reader.js';
 import type { LayerFacts } from '../store/layer-facts.js';
 import type { LayerTree, NodeFacts } from './layer-tree.js';
 
-/** A file of that name deletes one of layers below. */
+/** The name prefix of a whiteout, which deletes a file of lower layers. */
 const WHITEOUT = '.wh.';
 const OPAQUE = '.wh..wh..opq';
-/** Other names that begin so are notes of old storage drivers. */
+/** Other names with this prefix are metadata of old storage drivers. */
 const NOTE = /(^|\/)\.wh\.\.wh\./;
 const MAX_ID = 2 ** 32 - 2;
 const LATEST_SECS = 2 ** 31 - 1;
@@ -18,7 +18,7 @@ const DEVICE_TYPES: Readonly<Record<string, number>> = {
   4: constants.S_IFBLK,
   6: constants.S_IFIFO,
 };
-/** What every container has in its /dev. Others would give it the machine's disks. */
+/** Allowed devices, which every container has in /dev anyway. Others could expose the host's disks. */
 const HARMLESS: readonly string[] = ['3 1:3', '3 1:5', '3 1:7', '3 1:8', '3 1:9', '3 5:0', '3 5:2', '6 0:0'];
 
 /** Throws ArchiveFailure. */
@@ -98,7 +98,10 @@ async function unpackDevice(entry: TarEntry, tree: LayerTree, facts: NodeFacts):
   } else await tree.makeWhiteout(entry.path);
 }
 
-/** Only those that mean something in a container. Those of overlay file systems would lead out of the layer. */
+/**
+ * Sets file capabilities and user attributes. Overlayfs attributes are dropped, because they could redirect out of the
+ * layer.
+ */
 async function setAttributes({ extended, path }: TarEntry, tree: LayerTree): Promise<void> {
   for (const [name, value] of extended) {
     const isKept = name === 'security.capability' || (name.startsWith('user.') && !name.startsWith('user.overlay.'));

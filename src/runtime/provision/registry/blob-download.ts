@@ -1,6 +1,6 @@
 /**
- * The bytes of a layer or a configuration, once each. What they are is known by their digest, so that they may come in parts and from
- * several registries; whoever reads them checks the whole.
+ * A resumable download of a layer or configuration. Blobs are content-addressed, so parts may come from different
+ * registries. The caller verifies the digest.
  */
 import type { IncomingMessage } from 'node:http';
 import { reasonOf } from '../../reason-of.js';

@@ -1,4 +1,4 @@
-/** `WWW-Authenticate`: how a server wants to know who asks. Pure. */
+/** Parses the challenges of a `WWW-Authenticate` header. Pure. */
 
 export interface Challenge {
   /** In lower case: `basic`, `bearer`. */
@@ -6,7 +6,7 @@ export interface Challenge {
   readonly parameters: Readonly<Record<string, string>>;
 }
 
-/** A word alone begins a challenge, one with a value belongs to the last. */
+/** Matches a bare token, which starts a challenge, or a `name=value` parameter of the current one. */
 const PIECE = /([^\s,="]+)(?:\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^\s,"]*)))?[\s,]*/gy;
 
 export function parseChallenges(header: string): Challenge[] {

@@ -3,13 +3,16 @@ import { ImageFailure } from '../image-source.js';
 import { isNameOf, isOfHub, type RegistryPlace } from './places.js';
 
 export interface Credentials {
-  /** `name:password` */
+  /** Basic credentials as `name:password`. */
   readonly basic?: string | undefined;
-  /** To be exchanged for tokens. */
+  /** A refresh token that is exchanged for access tokens. */
   readonly identityToken?: string | undefined;
-  /** A token itself. */
+  /** A bearer token that is sent to the registry directly. */
   readonly registryToken?: string | undefined;
-  /** None of these: a program of whoever wrote the configuration has them, `docker-credential-...`. */
+  /**
+   * The NAME of the `docker-credential-NAME` helper, if the configuration delegates to one instead of holding
+   * credentials.
+   */
   readonly keeper?: string | undefined;
   /** Why the credential helper failed. It is reported only if the registry then rejects the pull. */
   readonly helperError?: string | undefined;
@@ -18,7 +21,10 @@ export interface Credentials {
 type Fields = Readonly<Record<string, unknown>>;
 type Place = Pick<RegistryPlace, 'name' | 'repository'>;
 
-/** Of the first text that knows the registry. Throws ImageFailure, which says nothing of what stands there. */
+/**
+ * Returns the credentials from the first configuration that has any for the registry. Throws ImageFailure, without
+ * quoting the configuration.
+ */
 export function findCredentials(texts: readonly string[], place: Place): Credentials | undefined {
   const found = texts.map(readConfig).flatMap((config) => {
     const entries = entriesFor(place, 'auths' in config ? config.auths : config);
@@ -28,7 +34,7 @@ export function findCredentials(texts: readonly string[], place: Place): Credent
   return found.find(isUsable) ?? found[0];
 }
 
-/** Whether there is anything to say to the registry. */
+/** Whether the credentials contain a password or token. */
 export function isUsable({ basic, identityToken, registryToken }: Credentials): boolean {
   return [basic, identityToken, registryToken].some((value) => value !== undefined);
 }
@@ -70,7 +76,7 @@ function readConfig(text: string): Fields {
   try {
     config = JSON.parse(text);
   } catch {
-    // Told below, without the text that the parser quotes.
+    // The error below replaces the parser's, which could quote secrets.
   }
   if (isObject(config) && (!('auths' in config) || config.auths === null || isObject(config.auths))) return config;
   throw new ImageFailure(
@@ -79,7 +85,9 @@ function readConfig(text: string): Fields {
   );
 }
 
-/** The closest first: podman keeps credentials for parts of a registry, too, `quay.io/shop`. */
+/**
+ * Returns the matching entries, most specific first. Podman also keys credentials by namespace, as in `quay.io/shop`.
+ */
 function entriesFor({ name, repository }: Place, entries: unknown): readonly unknown[] {
   return Object.entries(entries ?? {})
     .map(([key, entry]) => ({ key, entry, part: partOf(key) }))
@@ -88,7 +96,10 @@ function entriesFor({ name, repository }: Place, entries: unknown): readonly unk
     .map(({ entry }) => entry);
 }
 
-/** `shop/`; '' is the whole registry. What docker writes behind a host says nothing. */
+/**
+ * Returns a key's repository prefix, such as `shop/`, or '' for the whole registry. URL paths that Docker writes are
+ * ignored.
+ */
 function partOf(key: string): string {
   const [, path = ''] = /^[^/]+\/(.*?)\/*$/.exec(key) ?? [];
   return path === '' || key.includes('://') || /^v[12]$/.test(path) ? '' : `${path}/`;

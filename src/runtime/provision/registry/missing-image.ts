@@ -1,4 +1,4 @@
-/** What to say to somebody who asks for an image that is not there, so that the next attempt is a better one. */
+/** Builds the error for a missing image, with suggestions from the repository's tags. */
 import { ImageFailure } from '../image-source.js';
 import { canonicalName, type ImageReference, isTag } from '../reference.js';
 import { findNearTags } from './near-tags.js';
@@ -26,7 +26,7 @@ export async function explainMissing(
   );
 }
 
-/** undefined: there is no such repository, or the registry does not say. */
+/** Returns the repository's tags, or undefined if it does not exist or cannot be listed. */
 async function readTags(registry: RegistryClient, limits: RequestLimits): Promise<readonly string[] | undefined> {
   try {
     const list = await registry.read('tags/list', 'application/json', MAX_LIST_BYTES, limits);

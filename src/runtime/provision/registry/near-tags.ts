@@ -1,9 +1,9 @@
-/** What somebody may have meant who asks for a tag that is not there. Pure. */
+/** Suggests alternatives for a missing tag. Pure. */
 
 const COLLATOR = new Intl.Collator('en', { numeric: true });
 const MOST = 3;
 
-/** Those before which or after which it would stand, the highest first: for `1.9` 1.10, 1.8.2 and 1.8.1. */
+/** Returns the neighbours of a tag in version order, highest first. For `1.9` these could be 1.10, 1.8.2 and 1.8.1. */
 export function findNearTags(missing: string, tags: readonly string[]): string[] {
   const sorted = tags.toSorted((a, b) => COLLATOR.compare(b, a));
   const place = sorted.findIndex((tag) => COLLATOR.compare(tag, missing) < 0);

@@ -11,16 +11,16 @@ import { placesOf, type RegistryChoice, type RegistryPlace } from './places.js';
 import { RegistryClient } from './registry-client.js';
 import type { RequestLimits } from './transport.js';
 
-/** Plain data: it comes by message. */
+/** Serializable pull options, which are sent to the worker. */
 export interface RegistryImageOptions extends RegistryChoice {
   readonly reference: ImageReference;
-  /** Texts of Docker configurations; the first that knows a registry counts. */
+  /** Docker configurations as text. The first with credentials for a registry wins. */
   readonly dockerConfigs: readonly string[];
   /** The results of credential helpers, by registry name. They take precedence over `dockerConfigs`. */
   readonly helperCredentials?: Readonly<Record<string, Credentials>> | undefined;
   /** A directory in the layout of Docker's certs.d. */
   readonly certsDir?: string | undefined;
-  /** So long nothing may come before the image has failed. */
+  /** How long a pull may receive no data before it fails. */
   readonly stallTimeoutMs: number;
 }
 
@@ -33,7 +33,7 @@ interface PartialImage {
 }
 
 const MAX_MANIFEST_BYTES = 4 << 20;
-/** An index may lead to another one. */
+/** Maximum depth of nested indexes. */
 const MAX_INDEXES = 3;
 
 export function openRegistryImage(options: RegistryImageOptions): ImageSource {

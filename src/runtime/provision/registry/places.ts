@@ -1,26 +1,26 @@
-/** Where the image of a name may be had: from the mirrors of its registry, and from the registry. Pure. */
+/** Resolves an image reference to the endpoints of its registry and mirrors. Pure. */
 import { ImageFailure } from '../image-source.js';
 import type { ImageReference } from '../reference.js';
 
 export interface RegistryPlace {
-  /** `https://registry.lan:5000` */
+  /** The URL origin, such as `https://registry.lan:5000`. */
   readonly origin: string;
-  /** `host` or `host:port`, for people and in files of credentials. Without a port it is the one of TLS. */
+  /** `host` or `host:port`, as used in messages and credential files. No port implies HTTPS. */
   readonly name: string;
   readonly repository: string;
 }
 
 export interface RegistryChoice {
-  /** Where images are whose names say no registry: a URL. */
+  /** The registry URL for references that name no registry. */
   readonly defaultRegistry: string;
-  /** URLs by the name of a registry, `docker.io` or `registry.lan:5000`: asked before it, in this order. */
+  /** Mirror URLs by registry name (`docker.io`, `registry.lan:5000`). They are tried in order before the registry. */
   readonly mirrors?: Readonly<Record<string, readonly string[]>> | undefined;
 }
 
 const HUB = 'docker.io';
 const HUB_ORIGIN = 'https://registry-1.docker.io';
 
-/** In the order in which they are asked; the registry itself comes last. Throws ImageFailure. */
+/** Returns the endpoints to try: the mirrors, then the registry. Throws ImageFailure. */
 export function placesOf(
   reference: ImageReference,
   { defaultRegistry, mirrors = {} }: RegistryChoice,
@@ -38,7 +38,7 @@ export function isOfHub(name: string): boolean {
   return name === HUB || name.endsWith(`.${HUB}`);
 }
 
-/** Whether who wrote this, a host or a URL, means the registry of that name. */
+/** Whether a configured host or URL refers to the registry `name`. */
 export function isNameOf(written: string, name: string): boolean {
   const [, scheme, text = ''] = /^(?:(https?):\/\/)?([^/]*)/.exec(written.toLowerCase()) ?? [];
   const host = scheme === 'http' && !/:\d+$/.test(text) ? `${text}:80` : text.replace(/:443$/, '');
@@ -49,7 +49,7 @@ export function isLoopback(hostname: string): boolean {
   return hostname === 'localhost' || hostname === '127.0.0.1';
 }
 
-/** Plain HTTP only by port 80 and on this machine, as in Mesos. */
+/** Returns a registry's URL. As in Mesos, plain HTTP is used only on port 80 and on loopback. */
 function urlOf(registry: string): string {
   if (registry === HUB || registry === `index.${HUB}`) return HUB_ORIGIN;
   const [, host = '', port] = /^(.*?)(?::(\d+))?$/.exec(registry) ?? [];
@@ -57,7 +57,7 @@ function urlOf(registry: string): string {
   return `${isPlain ? 'http' : 'https'}://${registry}`;
 }
 
-/** What a URL has behind its host comes before the repository, as for proxies that serve many registries. */
+/** Builds an endpoint. The URL's path becomes a repository prefix, for proxies that serve several registries. */
 function placeAt(address: string, repository: string): RegistryPlace {
   const url = URL.canParse(address) ? new URL(address) : undefined;
   if (url === undefined || !/^https?:$/.test(url.protocol))
@@ -66,7 +66,10 @@ function placeAt(address: string, repository: string): RegistryPlace {
   return { origin: url.origin, name: nameOf(url), repository: above === '' ? repository : `${above}/${repository}` };
 }
 
-/** What somebody may say by TLS to `registry.lan` is not for `registry.lan:80`, where all can listen. */
+/**
+ * Returns a URL's registry name. HTTP gets an explicit `:80`, so that credentials for the HTTPS host are never sent in
+ * plaintext.
+ */
 export function nameOf({ host, port, protocol }: URL): string {
   return protocol === 'http:' && port === '' ? `${host}:80` : host;
 }

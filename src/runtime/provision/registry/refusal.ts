@@ -1,4 +1,4 @@
-/** Why a registry does not give what it was asked for, in words that follow the name of an image. */
+/** Converts error responses of a registry to errors. Callers prefix the messages with the image name. */
 import type { IncomingMessage } from 'node:http';
 import { ImageFailure } from '../image-source.js';
 import { type Credentials, isUsable } from './docker-config.js';
@@ -26,14 +26,14 @@ export function isRetryable({ statusCode = 0 }: IncomingMessage): boolean {
   return RETRYABLE_STATUSES.includes(statusCode);
 }
 
-/** Whom we ask, and as whom. */
+/** A registry and the credentials that are used for it. */
 export interface Acquaintance {
-  /** Of the registry. */
+  /** The registry's `host` or `host:port`. */
   readonly name: string;
   readonly credentials: Credentials;
 }
 
-/** An ImageFailure, or an ordinary error if it may pass. Takes the answer. */
+/** Consumes an error response. Returns an ImageFailure, or another error if a retry may succeed. */
 export async function refusalOf(response: IncomingMessage, whom: Acquaintance, limits: RequestLimits): Promise<Error> {
   const { statusCode: status = 0 } = response;
   const said = await readReason(response, limits);
@@ -45,7 +45,7 @@ export async function refusalOf(response: IncomingMessage, whom: Acquaintance, l
   return new ImageFailure(`refused by ${name} (${status})${reason}`, adviseOn(whom));
 }
 
-/** For somebody who was refused. */
+/** Returns advice for an authentication failure. */
 export function adviseOn({ credentials, name }: Acquaintance): string {
   if (credentials.helperError !== undefined) return `fix the credential helper for ${name}: ${credentials.helperError}`;
   if (isUsable(credentials)) return `check the credentials for ${name}, and what they allow`;
@@ -55,7 +55,7 @@ export function adviseOn({ credentials, name }: Acquaintance): string {
     : `give the Docker configuration an "auth" for ${name}: docker-credential-${keeper} runs only for the agent's own --docker-config, with --docker-credential-helpers`;
 }
 
-/** `: ...`, or nothing. */
+/** Returns the registry's error message prefixed with `: `, or the empty string. */
 async function readReason(response: IncomingMessage, limits: RequestLimits): Promise<string> {
   try {
     const answer = JSON.parse((await readWhole(response, MAX_ANSWER_BYTES, limits)).toString('utf8')) as {

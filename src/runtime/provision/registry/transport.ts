@@ -123,10 +123,10 @@ function sendRequest(
   });
 }
 
-/** What no new attempt changes; undefined: something else. */
+/** Converts a permanent TLS error to an ImageFailure. Returns undefined for other errors. */
 function refusedTls(error: NodeJS.ErrnoException, { host }: URL): ImageFailure | undefined {
   const code = error.code ?? '';
-  // In the code or in the message, by the version of Node.
+  // Depending on the Node version, the reason is in the code or in the message.
   if (/wrong.version.number|packet.length.too.long|http.request/i.test(`${code} ${error.message}`))
     return new ImageFailure(
       `cannot be had: ${host} does not speak TLS`,
@@ -178,7 +178,7 @@ export async function readWhole(response: IncomingMessage, most: number, limits:
   return Buffer.concat(chunks);
 }
 
-/** Nobody wants to know what it says; the next question goes over the same connection, unless it has too much to say. */
+/** Drains a response so that its connection can be reused. A large body closes the connection instead. */
 export async function discard(response: IncomingMessage, limits: RequestLimits): Promise<void> {
   await readWhole(response, MAX_DISCARDED_BYTES, limits).catch(() => undefined);
 }

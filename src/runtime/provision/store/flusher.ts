@@ -1,13 +1,13 @@
 /**
- * Layers are written without waiting for the disk, as a start is waited for. A machine that loses its power before they are there would have
- * images of empty files: so an image that is not on the disk for sure counts only until the machine starts anew (image-list.ts). When images
- * were used is written down as late.
+ * Syncs the image store in the background, so that launches do not wait for the disk. A power loss could leave unsynced
+ * layers with empty files, so an unsynced image is valid only until the next reboot (image-list.ts). Last-use times are
+ * saved with the same delay.
  */
 import { readFile } from 'node:fs/promises';
 import { startProcess } from '../../process/start-process.js';
 import type { ImageList } from './image-list.js';
 
-/** The kernel writes by itself, in its own time, what is older than half a minute; little is left to be waited for then. */
+/** Delay before the sync. The kernel writes back dirty pages after 30 s, so little remains by then. */
 const DELAY_MS = 60_000;
 
 export async function readBootId(): Promise<string> {
@@ -22,7 +22,7 @@ export class Flusher {
     private readonly list: ImageList,
   ) {}
 
-  /** Images have come, or were used. */
+  /** Schedules a flush after an image was pulled or used. */
   schedule(): void {
     this.#timer ??= setTimeout(() => void this.#flush(), DELAY_MS).unref();
   }

@@ -1,4 +1,4 @@
-/** The images that the store has, by digest and by name, in one file that is replaced as a whole. The agent alone writes it. */
+/** The index of stored images by digest and name. It is one file that only the agent writes, by atomic replacement. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writeDurably } from '../../../base/system/durable-file.js';
@@ -8,7 +8,7 @@ export interface ListedImage extends PulledImage {
   readonly names: readonly string[];
   readonly pulledAtMs: number;
   readonly lastUsedAtMs: number;
-  /** The boot in which it was pulled, until all of it is on the disk for sure. */
+  /** The id of the boot in which the image was pulled. Cleared once its layers are synced to disk. */
   readonly unflushedIn?: string | undefined;
 }
 
@@ -25,7 +25,10 @@ export class ImageList {
     this.#file = join(storeDir, 'images.json');
   }
 
-  /** A file that is missing or damaged has no images, and one that another boot may have cut off is none: they are pulled again. */
+  /**
+   * Loads the index, treating a missing or corrupt file as empty. Unsynced images from an earlier boot are dropped and
+   * will be pulled again.
+   */
   async load(bootId: string): Promise<void> {
     this.#bootId = bootId;
     try {
@@ -36,7 +39,7 @@ export class ImageList {
       const whole = images.filter(({ unflushedIn = bootId }) => unflushedIn === bootId);
       if (format === FORMAT) for (const image of whole) this.#images.set(image.digest, image);
     } catch {
-      // Nothing is lost but time.
+      // The images can be pulled again.
     }
   }
 
@@ -52,7 +55,7 @@ export class ImageList {
     return this.all().find(({ names }) => names.includes(name));
   }
 
-  /** From now on the name means this image. */
+  /** Adds an image and moves `name` to it. */
   add(name: string, image: PulledImage, nowMs: number): ListedImage {
     for (const other of this.all())
       this.#images.set(other.digest, { ...other, names: other.names.filter((known) => known !== name) });
@@ -75,7 +78,7 @@ export class ImageList {
     return this.all().filter(({ unflushedIn }) => unflushedIn !== undefined);
   }
 
-  /** But for those that were pulled again since then. */
+  /** Marks images as synced, unless they were pulled again in the meantime. */
   markFlushed(written: readonly ListedImage[]): void {
     for (const { digest, pulledAtMs } of written) {
       const image = this.#images.get(digest);
@@ -83,7 +86,7 @@ export class ImageList {
     }
   }
 
-  /** Resolves when the list is on the disk as it is now. */
+  /** Resolves when the current index is durable. */
   save(): Promise<void> {
     this.#saved = this.#saved.catch(() => undefined).then(() => this.#write());
     return this.#saved;

@@ -1,6 +1,6 @@
 /**
- * Which container uses which image: a file for each, there before the container is launched and as long as it lives, so that no agent takes the
- * image away from it. With the directories in which it keeps what it changes.
+ * Tracks the images and writable layers of containers. Each use is persisted from before the launch until the container
+ * exits, which protects the image across agent restarts.
  */
 import { chmod, chown, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ import { type PlacedDirectory, treeOf } from './layer-facts.js';
 import { canOverlay } from './overlay-trial.js';
 import { isOwnName, type Trash } from './trash.js';
 
-/** As many as the supervisor joins (supervisor/root.c). */
+/** Maximum number of layers that the supervisor can mount (supervisor/root.c). */
 const MOST_LAYERS = 200;
 const COPY = 'root';
 
@@ -24,30 +24,33 @@ export interface ImageUse {
   readonly digest: string;
   readonly layers: readonly string[];
   readonly runtime: ImageRuntime;
-  /** It has a copy of the layers, and changes that. */
+  /** Whether the container has a private copy of the layers instead of an overlay. */
   readonly isCopy: boolean;
-  /** The container that has it as a volume; undefined: it is the root file system of the container whose id it is kept under. */
+  /**
+   * The container that mounts the image as a volume. Undefined for a root file system, whose use id is the container
+   * id.
+   */
   readonly volumeOf?: string | undefined;
 }
 
 export interface UsesDirs {
   readonly usesDir: string;
   readonly layersDir: string;
-  /** On a file system that can have the upper directory of an overlay. */
+  /** The directory of writable layers. Its file system should support overlayfs upper directories. */
   readonly changesDir: string;
   readonly trash: Trash;
 }
 
 export class ImageUses {
-  /** By the id of the container, or one of its own for a volume. */
+  /** Uses by id: the container id for a root file system, or a random id for a volume. */
   readonly #uses = new Map<string, ImageUse>();
-  /** The ids of their uses, by container. */
+  /** Use ids of image volumes, by container id. */
   readonly #volumes = new Map<string, string[]>();
   #overlay: Promise<boolean> | undefined;
 
   constructor(private readonly dirs: UsesDirs) {}
 
-  /** Releases those of an earlier agent whose containers are not among these. */
+  /** Loads the persisted uses and releases those whose container is not in `containerIds`. */
   async recover(containerIds: ReadonlySet<string>): Promise<void> {
     const recorded = (await readdir(this.dirs.usesDir)).map((file) => file.replace(/\.json$/, '')).filter(isOwnName);
     for (const useId of recorded) {
@@ -58,7 +61,7 @@ export class ImageUses {
     await Promise.all(known.filter((id) => !this.#uses.has(id)).map((id) => this.discard(id)));
   }
 
-  /** From now on the image is in use, also before `prepare` is through. */
+  /** Protects an image from removal at once, before `prepare` completes. */
   hold(useId: string, name: string, { digest, layers, runtime }: PulledImage, volumeOf?: string): void {
     this.#keep(useId, { name, digest, layers, runtime, isCopy: false, volumeOf });
   }
@@ -69,7 +72,7 @@ export class ImageUses {
     this.#uses.set(useId, use);
   }
 
-  /** Throws ImageFailure, and the reason of `signal` when it is aborted. */
+  /** Creates the writable layer or copy and persists the use. Throws ImageFailure or the abort reason. */
   async prepare(containerId: string, image: PulledImage, signal: AbortSignal): Promise<ProvidedImage> {
     const changes = join(this.dirs.changesDir, containerId);
     this.dirs.trash.take(changes);
@@ -110,7 +113,7 @@ export class ImageUses {
     return { layers: trees, changesDir: join(this.dirs.changesDir, useId) };
   }
 
-  /** Tried with the first image. */
+  /** Probes overlayfs support on first use and caches the result. */
   #canOverlay(): Promise<boolean> {
     this.#overlay ??= canOverlay(this.dirs.changesDir);
     return this.#overlay;
@@ -121,7 +124,7 @@ export class ImageUses {
     await runCopyProcess({ layersDir: this.dirs.layersDir, layers, directories, target }, signal);
   }
 
-  /** Costs nothing for a container without an image: most have none. */
+  /** Releases a container's root image and image volumes. Does no I/O if it has none. */
   async release(containerId: string): Promise<void> {
     if (this.#uses.has(containerId)) await this.discard(containerId);
     const volumes = this.#volumes.get(containerId);
@@ -130,7 +133,7 @@ export class ImageUses {
     for (const useId of volumes) await this.discard(useId);
   }
 
-  /** Also what a use left that was given up while it was prepared. */
+  /** Deletes the record and files of a use, including those of a cancelled `prepare`. */
   async discard(containerId: string): Promise<void> {
     if (containerId.includes('/') || containerId === '..') return;
     this.#uses.delete(containerId);
@@ -151,13 +154,13 @@ export class ImageUses {
     try {
       return JSON.parse(await readFile(join(this.dirs.usesDir, `${containerId}.json`), 'utf8')) as ImageUse;
     } catch {
-      // Cut off by a crash, so its container was never launched.
+      // A crash truncated the record, so its container was never launched.
       return undefined;
     }
   }
 }
 
-/** Only root can give them away. */
+/** Creates directories in the upper layer. Owners are set only if the agent is root. */
 async function makeDirectories(upper: string, directories: readonly PlacedDirectory[]): Promise<void> {
   for (const { gid, mode, path, uid } of directories) {
     const place = bytesOfPath(`${upper}/${path}`);

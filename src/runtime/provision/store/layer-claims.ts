@@ -1,8 +1,8 @@
-/** Which pull brings which layer: each is brought once, however many images have it. */
+/** Assigns each layer to one pull, so that a shared layer is downloaded only once. */
 import { type Deferred, deferred } from '../../deferred.js';
 
 export class LayerClaims {
-  /** Its promise settles when the layer is there, or the pull has ended without it. */
+  /** Active claims by diff id. `over` resolves when the layer is stored or its pull stops. */
   readonly #brought = new Map<string, { readonly pull: symbol; readonly over: Deferred<void> }>();
   readonly #wanted = new Map<symbol, Set<string>>();
 
@@ -12,7 +12,10 @@ export class LayerClaims {
     return pull;
   }
 
-  /** True: `isStored` says so. False: from now on this pull brings it, and others wait. One that has ended brings nothing, whatever it hears. */
+  /**
+   * Waits for other claims and returns true if the layer is stored. Otherwise `pull` now holds the claim, unless it has
+   * already stopped.
+   */
   async claim(pull: symbol, diffId: string, isStored: () => Promise<boolean>): Promise<boolean> {
     this.#wanted.get(pull)?.add(diffId);
     for (let other = this.#brought.get(diffId); other !== undefined; other = this.#brought.get(diffId))
@@ -24,19 +27,19 @@ export class LayerClaims {
     return isThere;
   }
 
-  /** The store has it. */
+  /** Releases the claim on a layer and wakes its waiters. */
   stored(diffId: string): void {
     this.#brought.get(diffId)?.over.resolve();
     this.#brought.delete(diffId);
   }
 
-  /** What it did not bring is for the next who wants it. */
+  /** Releases all claims of a pull, so that waiting pulls can take them over. */
   end(pull: symbol): void {
     this.#wanted.delete(pull);
     for (const [diffId, bringer] of [...this.#brought]) if (bringer.pull === pull) this.stored(diffId);
   }
 
-  /** Whether a pull that goes on counts on that layer. */
+  /** Whether a running pull depends on the layer. */
   wants(diffId: string): boolean {
     return [...this.#wanted.values()].some((layers) => layers.has(diffId));
   }

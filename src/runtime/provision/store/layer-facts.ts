@@ -1,6 +1,7 @@
 /**
- * A layer in the store: `<hex of its diff id>/tree` is what an overlay takes, `facts.json` what no call of Node's tells of it. An image
- * controls the size of the latter, so the agent's own process reads it only up to a limit.
+ * The on-disk format of a layer. `<hex of its diff id>/tree` is the overlayfs lower directory, and `facts.json` holds
+ * metadata that Node cannot read from the tree. The image controls that file's size, so the agent reads it only up to a
+ * limit.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
@@ -20,16 +21,16 @@ export interface Ownership {
   readonly gid: number;
 }
 
-/** A directory of a container from its beginning on. */
+/** A directory that is created in a container's root before it starts. */
 export interface PlacedDirectory extends Ownership {
   readonly path: string;
 }
 
-/** Paths and values may be any bytes (raw-name.ts). */
+/** The metadata of an unpacked layer. Paths and values may be arbitrary bytes (raw-name.ts). */
 export interface LayerFacts {
-  /** Of its files. */
+  /** Total size of the layer's files. */
   readonly bytes: number;
-  /** Directories that it says nothing of but what is in them; '' is its `/`. */
+  /** Directories that have content but no archive entry of their own. '' is the root. */
   readonly implied: readonly string[];
   /** Directories that hide what lies below them in other layers. */
   readonly opaque: readonly string[];
@@ -40,7 +41,7 @@ export function layerDir(layersDir: string, diffId: string): string {
   return join(layersDir, diffId.replace('sha256:', ''));
 }
 
-/** A system that lies in a directory of the machine is a layer by itself. */
+/** Returns a layer's directory. An absolute `diffId` is the host directory of a system container. */
 export function treeOf(layersDir: string, diffId: string): string {
   if (diffId.startsWith('/')) return diffId;
   return join(layerDir(layersDir, diffId), 'tree');

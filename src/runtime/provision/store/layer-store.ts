@@ -1,9 +1,9 @@
-/** The layers that images share, each in a directory that is there as a whole or not at all. */
+/** The store of shared layers. Each layer's directory is added and removed atomically. */
 import { access, readdir } from 'node:fs/promises';
 import { layerDir, treeOf } from './layer-facts.js';
 import type { Trash } from './trash.js';
 
-/** What else lies there is not ours. */
+/** Matches layer directories. Other entries are left alone. */
 const LAYER = /^[0-9a-f]{64}$/;
 
 export class LayerStore {
@@ -24,7 +24,7 @@ export class LayerStore {
     return found.every((isThere) => isThere);
   }
 
-  /** `isNeeded` is asked in the moment before a layer goes. Returns whether any went. */
+  /** Removes unneeded layers, calling `isNeeded` immediately before each removal. Returns whether any was removed. */
   async removeUnless(isNeeded: (diffId: string) => boolean): Promise<boolean> {
     let hasGone = false;
     for (const hex of (await readdir(this.directory)).filter((name) => LAYER.test(name))) {

@@ -1,4 +1,4 @@
-/** Whether directories can be the upper ones of an overlay where they lie: on some file systems they cannot, an overlay among them. */
+/** Probes whether a file system can hold overlayfs upper directories. Some cannot, including overlayfs itself. */
 import { randomUUID } from 'node:crypto';
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -7,9 +7,12 @@ import { runCommand } from '../../process/run-command.js';
 const SCRIPT = 'cd "$1" && exec mount -t overlay overlay -o "lowerdir=lower,upperdir=upper,workdir=work$2" merged';
 const TIMEOUT_MS = 10_000;
 
-/** Tries it, in a mount namespace that ends with the trial. True as well where nobody can try: the launch of a container tells then. */
+/**
+ * Tries a mount in a temporary mount namespace. Also returns true if the probe cannot run; the launch then reports any
+ * error.
+ */
 export async function canOverlay(directory: string): Promise<boolean> {
-  // Called like what containers change: if we end now, the next agent deletes it.
+  // The name is that of a writable layer, so recovery deletes it after a crash.
   const trial = join(directory, randomUUID());
   try {
     await mkdir(trial);

@@ -1,6 +1,6 @@
 /**
- * Directories that nobody needs: gone from their places at once, and deleted by a process of its own, some at a time. Trees of images have
- * tens of thousands of files; the agent has other things to do.
+ * Deletes directories by renaming them at once and removing them in batches in a child process. Images have tens of
+ * thousands of files, which would keep the agent busy.
  */
 import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, renameSync } from 'node:fs';
@@ -9,46 +9,46 @@ import { join } from 'node:path';
 import type { Logger } from '../../../base/system/logger.js';
 import { lastWordsOf, startProcess } from '../../process/start-process.js';
 
-/** Whoever chose a directory for us may have files of his own there: only what is called so is ours. */
+/** Whether a name is a UUID and was therefore created by the store. Other files may belong to the operator. */
 export function isOwnName(name: string): boolean {
   return /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.test(name);
 }
 
 const AT_ONCE = 500;
 const MAX_COMPLAINT_CHARS = 300;
-/** Others than root cannot delete what lies in directories that they closed. */
+/** Without root, read-only directories must be made writable before they can be emptied. */
 const SCRIPT = '[ "$(id -u)" = 0 ] || chmod -R u+rwX -- "$@"; exec rm -rf -- "$@"';
 
 export class Trash {
   #emptying: Promise<void> | undefined;
 
-  /** `directory`: on the same file system as what is taken, and only the agent's. */
+  /** `directory` must be private to the agent and on the same file system as the paths to delete. */
   constructor(
     private readonly directory: string,
     private readonly logger: Pick<Logger, 'warn'>,
   ) {}
 
-  /** What an earlier agent left is deleted, too. */
+  /** Creates the trash directory and starts deleting leftovers from before an agent restart. */
   async open(): Promise<void> {
     await mkdir(this.directory, { recursive: true, mode: 0o700 });
     void this.empty();
   }
 
-  /** Nothing happens to what is not there. */
+  /** Moves a path to the trash. A missing path is ignored. */
   take(path: string): void {
     try {
       renameSync(path, join(this.directory, randomUUID()));
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
       if (!existsSync(path)) return;
-      // Somebody tidied up.
+      // The trash directory was deleted externally.
       mkdirSync(this.directory, { recursive: true, mode: 0o700 });
       renameSync(path, join(this.directory, randomUUID()));
     }
     void this.empty();
   }
 
-  /** Resolves when all that was taken is deleted, or cannot be. */
+  /** Resolves when the trash is empty or no more can be deleted. */
   empty(): Promise<void> {
     this.#emptying ??= this.#deleteAll().finally(() => {
       this.#emptying = undefined;

@@ -1,4 +1,4 @@
-/** One call of the protocol of Docker's plugins: a name and an object there, an object back. Whoever takes too long or says too much has failed. */
+/** Makes one JSON call of the Docker plugin protocol, with a timeout and a response size limit. */
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { formatSpan } from '../../../base/text/format.js';
@@ -9,7 +9,7 @@ import { DriverFailure } from './driver-failure.js';
 
 const MEDIA_TYPE = 'application/vnd.docker.plugins.v1.2+json';
 const MAX_ANSWER_BYTES = 1 << 20;
-/** Of what a driver says to people. */
+/** Maximum length of a driver's error message, in characters. */
 const MAX_WORDS = 1000;
 
 export type Answer = Readonly<Record<string, unknown>>;
@@ -68,7 +68,7 @@ function readAnswer(call: string, status: number, text: string): Answer {
   const complaint = answer?.Err;
   if (typeof complaint === 'string' && complaint !== '') throw new DriverFailure(wordsOf(complaint));
   if (status !== 200) throw new DriverFailure(`it answers ${call} with ${status}: ${wordsOf(text)}`);
-  // Some say nothing where there is nothing to say.
+  // Some drivers send an empty body on success.
   if (answer === undefined && text.trim() !== '')
     throw new DriverFailure(`its answer to ${call} is no JSON object: ${wordsOf(text)}`, { isInDoubt: true });
   return answer ?? {};

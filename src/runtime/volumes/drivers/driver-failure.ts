@@ -1,9 +1,9 @@
-/** Why a volume driver did not do what it was asked for, in words that follow its name. */
+/** The error for a failed volume driver call. Callers prefix its message with the driver's name. */
 export class DriverFailure extends Error {
   override readonly name = 'DriverFailure';
-  /** It may have done it all the same: nobody heard its answer. */
+  /** Whether the call may have taken effect although no valid response arrived. */
   readonly isInDoubt: boolean;
-  /** It was never asked, because nobody took the connection. */
+  /** Whether the request was never sent because the driver was unreachable. */
   readonly isUnreached: boolean;
 
   constructor(

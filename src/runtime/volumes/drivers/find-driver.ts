@@ -1,6 +1,6 @@
 /**
- * Where a volume driver is reached, by its name: a socket of that name in one of the directories that Docker looks into as well, or a file there
- * that says where (NAME.spec with an address, NAME.json with one and more). Drivers come and go, so nothing is remembered.
+ * Finds a volume driver's endpoint in Docker's plugin directories, as NAME.sock or as an address in NAME.spec or
+ * NAME.json. Results are not cached, because drivers can be added and removed at any time.
  */
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -13,7 +13,7 @@ const MAX_SPEC_BYTES = 64 << 10;
 
 /** Throws DriverFailure. */
 export async function findDriver(name: string, directories: readonly string[]): Promise<Place> {
-  // It comes from a task, and is not to lead to any other socket of the machine.
+  // The name comes from a task and must not resolve to any other socket on the host.
   if (!isPathComponent(name))
     throw new DriverFailure(
       `'${name}' cannot be the name of a socket: give a plugin of a Docker engine a plain one by a .spec file`,
@@ -30,7 +30,7 @@ export async function findDriver(name: string, directories: readonly string[]): 
   );
 }
 
-/** All that have a socket or a file, whether they answer or not. */
+/** Lists the drivers that have a socket or spec file, without contacting them. */
 export async function driverNames(directories: readonly string[]): Promise<readonly string[]> {
   const names = new Set<string>();
   for (const directory of directories)

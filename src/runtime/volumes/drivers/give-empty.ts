@@ -1,6 +1,6 @@
 /**
- * A new volume belongs to root, and a task of somebody else could not write there: whoever finds it empty gets it. What holds anything stays whose
- * it is.
+ * Changes the owner of an empty, root-owned volume so that a non-root task can write to it. A volume with data keeps
+ * its owner.
  */
 import { constants } from 'node:fs';
 import { open, opendir } from 'node:fs/promises';
@@ -10,7 +10,10 @@ import { pathOfHandle } from '../../sandbox/opened-node.js';
 /** Made by mkfs. */
 const LOST_AND_FOUND = 'lost+found';
 
-/** Its top directory. Shares may forbid it: then it is for their owner to say who may write. */
+/**
+ * Changes the owner of the top directory only. Errors are ignored, because network shares may forbid it and manage
+ * access themselves.
+ */
 export async function giveEmpty(directory: string, { gid, uid }: Owner, addedMode = 0): Promise<void> {
   const top = await open(directory, constants.O_RDONLY | constants.O_DIRECTORY).catch(() => undefined);
   if (top === undefined) return;
@@ -20,7 +23,7 @@ export async function giveEmpty(directory: string, { gid, uid }: Owner, addedMod
     if (addedMode !== 0) await top.chmod((stats.mode & 0o7777) | addedMode);
     await top.chown(uid, gid);
   } catch {
-    // See above.
+    // The volume keeps its current owner.
   } finally {
     await top.close();
   }

@@ -1,27 +1,27 @@
-/** One volume of a driver, as far as this agent has to do with it: one mount, however many containers use it. */
+/** The agent's state for one driver volume, which is mounted once for all its containers. */
 import { InTurn } from '../../in-turn.js';
 
 export class MountedVolume {
-  /** Containers that live or are being launched. */
+  /** Running or launching containers that use the volume. */
   readonly users = new Set<string>();
-  /** Where it is, or was. */
+  /** The current or last known mount point. */
   directory: string | undefined;
-  /** False: not mounted, or nobody knows. */
+  /** Whether the volume is known to be mounted. */
   isMounted = false;
-  /** The driver may count on an unmount from us. */
+  /** Whether the driver may expect an Unmount call. */
   isOwed = false;
-  /** It may still be mounting, although nobody waits for its answer. */
+  /** Whether a Mount call went unanswered and may still be in progress. */
   isInDoubt = false;
   readonly #calls = new InTurn();
 
   constructor(
     readonly driver: string,
     readonly name: string,
-    /** Names our mount to the driver, also after a restart. */
+    /** The mount id that is sent to the driver. It is stable across agent restarts. */
     readonly id: string,
   ) {}
 
-  /** One call after the other, in the order in which they came. Who gives up waits no more, but the call goes on. */
+  /** Runs driver calls in FIFO order. Aborting `signal` stops the wait but not the call. */
   inTurn<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     const result = this.#calls.run(work);
     if (signal === undefined) return result;

@@ -1,18 +1,18 @@
 /**
- * Gives volumes back to drivers that may be busy, or away: again and again with growing pauses, while the end of the container is told already. An
- * hour later it is the operator's.
+ * Retries failed unmounts with exponential backoff, in the background after the container's exit is reported. After
+ * about an hour, the volume is left to the operator.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Logger } from '../../../base/system/logger.js';
 
-/** Why a volume was not taken back. */
+/** A failed unmount. */
 export interface Refusal {
   readonly reason: string;
-  /** The driver has answered, and nothing is mounted: after a reboot it may know of no mount of ours. */
+  /** Whether the driver responded and nothing is mounted. After a reboot, the driver may not know the mount. */
   readonly isNothingThere: boolean;
 }
 
-/** How long the end of a container waits for it. */
+/** How long container cleanup waits for the first attempt. */
 const WAIT_MS = 5000;
 const FIRST_PAUSE_MS = 1000;
 const MAX_PAUSE_MS = 300_000;
@@ -24,9 +24,9 @@ export class Returns {
   #isClosed = false;
 
   constructor(
-    /** Gives back all that a container had and is not back yet. Never rejects. */
+    /** Unmounts a container's remaining volumes and returns the failures. Never rejects. */
     private readonly release: (containerId: string) => Promise<readonly Refusal[]>,
-    /** Once there is no more to give back, or to hope for. */
+    /** Deletes the container's record after success or the last attempt. */
     private readonly forget: (containerId: string) => Promise<void>,
     private readonly logger: Logger,
   ) {}
@@ -37,7 +37,7 @@ export class Returns {
     await Promise.race([this.#try(containerId, 1), delay(WAIT_MS, undefined, { ref: false })]);
   }
 
-  /** Nothing is tried again: what is left the next agent finds. */
+  /** Cancels all retries. They resume at the next agent start. */
   close(): void {
     this.#isClosed = true;
     for (const pause of this.#pauses.values()) clearTimeout(pause);

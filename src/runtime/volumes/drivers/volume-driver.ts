@@ -1,6 +1,6 @@
 /**
- * What a volume driver can do for an agent, in the words of Docker's protocol for them. Only the mount counts: a volume that was made stays, because
- * nobody but its owner knows when its data may go.
+ * A client for the Docker volume plugin protocol. It never removes volumes, because only their owner knows when the
+ * data may be deleted.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Place } from '../../../net/place.js';
@@ -8,13 +8,13 @@ import { type Answer, callDriver } from './call-driver.js';
 import { DriverFailure } from './driver-failure.js';
 import { findDriver } from './find-driver.js';
 
-/** As Docker has it, for a call. */
+/** Timeouts of driver calls, following Docker's. */
 export interface Patience {
-  /** For what only has to be looked up or undone. */
+  /** Timeout for lookups and unmounts. */
   readonly shortMs: number;
-  /** For what may attach a disk. */
+  /** Timeout for calls that may attach a disk. */
   readonly longMs: number;
-  /** For a driver that is being started again. */
+  /** How long to wait for a restarting driver. */
   readonly absenceMs: number;
 }
 
@@ -30,12 +30,12 @@ export class VolumeDriver {
     this.#patience = patience;
   }
 
-  /** Throws DriverFailure, as all of these do. */
+  /** Locates a driver without contacting it. Like all methods of this class, it throws DriverFailure. */
   static async find(name: string, directories: readonly string[], patience = PATIENCE): Promise<VolumeDriver> {
     return new VolumeDriver(await findDriver(name, directories), patience);
   }
 
-  /** The same for one that may just be starting again, after it has said that it is a driver of volumes. */
+  /** Locates and activates a driver, retrying while it is unreachable. */
   static async meet(name: string, directories: readonly string[], patience = PATIENCE): Promise<VolumeDriver> {
     for (let left = patience.absenceMs; ; left -= ABSENCE_POLL_MS) {
       try {
@@ -50,21 +50,21 @@ export class VolumeDriver {
     }
   }
 
-  /** Makes a volume if the driver knows none of that name: options are for new ones. */
+  /** Creates the volume unless it exists. `options` apply only to a new volume. */
   async create(name: string, options: Readonly<Record<string, string>>): Promise<void> {
     if (!(await this.#knows(name)))
       await this.#call('VolumeDriver.Create', { Name: name, Opts: options }, this.#patience.longMs);
   }
 
   /**
-   * Resolves with the directory where it is, if the driver says so at once. `id` says whose mount it is: the same again is the same mount.
+   * Mounts a volume and returns the mount point, if the response has one. Repeating an `id` refers to the same mount.
    */
   async mount(name: string, id: string): Promise<string | undefined> {
     const { Mountpoint: told } = await this.#call('VolumeDriver.Mount', { Name: name, ID: id }, this.#patience.longMs);
     return isDirectoryName(told) ? told : undefined;
   }
 
-  /** Of a volume that is mounted. */
+  /** Returns the mount point of a mounted volume. */
   async path(name: string): Promise<string> {
     const { Mountpoint: told } = await this.#call('VolumeDriver.Path', { Name: name }, this.#patience.shortMs);
     if (isDirectoryName(told)) return told;
@@ -75,14 +75,14 @@ export class VolumeDriver {
     await this.#call('VolumeDriver.Unmount', { Name: name, ID: id }, this.#patience.shortMs);
   }
 
-  /** Whoever listens there may be the driver of something else. */
+  /** Activates the plugin and verifies that it is a volume driver. */
   async #greet(): Promise<void> {
     const { Implements: kinds } = await this.#call('Plugin.Activate', {}, this.#patience.shortMs);
     if (!Array.isArray(kinds) || !kinds.includes('VolumeDriver'))
       throw new DriverFailure(`it is no driver of volumes, but of ${JSON.stringify(kinds ?? [])}`);
   }
 
-  /** Old drivers do not know the question, and make a volume that is there again without harm. */
+  /** Whether the volume exists. Old drivers lack Get, but their Create is idempotent. */
   async #knows(name: string): Promise<boolean> {
     try {
       const { Volume: volume } = await this.#call('VolumeDriver.Get', { Name: name }, this.#patience.shortMs);

@@ -1,6 +1,7 @@
 /**
- * Volumes of Docker's volume drivers for the containers of one agent. Invariants: a volume is mounted once, for its first user, and unmounted after
- * its last; what may be mounted is written down before, and until its driver has taken it back; calls for one volume come one after the other.
+ * Manages Docker volume driver mounts for the agent's containers. Invariants: a volume is mounted for its first user
+ * and unmounted after its last; its record is persisted from before Mount until after Unmount; calls for one volume are
+ * serialized.
  */
 import { randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
@@ -52,7 +53,10 @@ export class VolumeDrivers {
       }
   }
 
-  /** The directories of the volumes, in the same order. `giveBack` is due, also if this throws LAUNCH_FAILED. */
+  /**
+   * Mounts the volumes and returns their directories in order. The caller must call `giveBack` even if this throws
+   * LAUNCH_FAILED.
+   */
   async provide(
     containerId: string,
     wanted: readonly WantedVolume[],
@@ -63,7 +67,7 @@ export class VolumeDrivers {
     const volumes = wanted.map((one) => this.#enter(containerId, one));
     const isNew = volumes.some(({ isMounted }) => !isMounted);
     await this.#keep(containerId, volumes);
-    // All of them: what is to be undone is known then.
+    // Wait for every mount, so that cleanup knows what to undo.
     const outcomes = await Promise.allSettled(
       volumes.map((volume, at) => volume.inTurn(() => this.#mount(volume, wanted[at]?.options ?? {}, signal), signal)),
     );
@@ -75,13 +79,13 @@ export class VolumeDrivers {
     return directories;
   }
 
-  /** Resolves when the drivers have them back, or do not take them: then it goes on by itself. Costs nothing for a container without any. */
+  /** Releases a container's volumes, if it has any. Failed unmounts are retried in the background. */
   async giveBack(containerId: string): Promise<void> {
     const { memory } = this.#options;
     await (memory.find(containerId) === undefined ? memory.drop(containerId) : this.#returns.begin(containerId));
   }
 
-  /** What is not given back by now is left to the next agent. */
+  /** Stops retrying unmounts. They resume at the next agent start. */
   close(): void {
     this.#returns.close();
   }
@@ -141,7 +145,7 @@ export class VolumeDrivers {
   }
 
   async #forget(containerId: string): Promise<void> {
-    // Who uses a volume now has written it down as well, or is about to.
+    // Wait until any new user of these volumes has persisted its own record.
     await Promise.allSettled([...this.#beingKept]);
     const { logger, memory } = this.#options;
     await memory.drop(containerId).catch((error: unknown) => {
@@ -149,7 +153,7 @@ export class VolumeDrivers {
     });
   }
 
-  /** Unless somebody uses it. */
+  /** Unmounts a volume unless it still has users. Returns the failure, if any. */
   async #unmount(volume: MountedVolume): Promise<Refusal | undefined> {
     if (volume.users.size > 0) return undefined;
     volume.isMounted = false;
@@ -179,7 +183,7 @@ export function openVolumeDrivers(
   return new VolumeDrivers({ directories, memory: memory.part('docker-volume', parseKeptVolumes), logger });
 }
 
-/** Where nobody knows whether it is mounted, it is to be unmounted. */
+/** Mounts a volume. If the outcome is unknown, marks it as needing an unmount. */
 async function takeMount(driver: VolumeDriver, volume: MountedVolume): Promise<string | undefined> {
   const wasOwed = volume.isOwed;
   volume.isOwed = true;
@@ -192,7 +196,7 @@ async function takeMount(driver: VolumeDriver, volume: MountedVolume): Promise<s
   }
 }
 
-/** Asks the kernel only: to look there could take for ever. */
+/** Checks the mount table only, because accessing the directory could hang. */
 async function isMountPoint(directory: string | undefined): Promise<boolean> {
   if (directory === undefined) return false;
   return mountPointsBelow(await readFile('/proc/self/mountinfo', 'utf8'), directory).includes(directory);
@@ -202,7 +206,7 @@ function keyOf({ driver, name }: Pick<WantedVolume, 'driver' | 'name'>): string 
   return JSON.stringify([driver, name]);
 }
 
-/** As `keep` was given it. */
+/** Parses a stored volume list. Returns undefined if it is invalid. */
 export function parseKeptVolumes(kept: unknown): readonly KeptVolume[] | undefined {
   const isVolume = (one: unknown): one is KeptVolume =>
     typeof one === 'object' &&

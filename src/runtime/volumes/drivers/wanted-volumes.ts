@@ -5,7 +5,7 @@ import type * as mesos from '../../../wire/gen/mesos.js';
 export interface WantedVolume {
   readonly driver: string;
   readonly name: string;
-  /** For one that has to be made. They may be secret. */
+  /** Driver options for creating the volume. They may contain secrets. */
   readonly options: Readonly<Record<string, string>>;
 }
 
@@ -30,7 +30,7 @@ export function describeWanted({ driver, name }: Pick<WantedVolume, 'driver' | '
   return `the volume '${name}' of the driver '${driver}'`;
 }
 
-/** Two places for one volume are refused, as in Mesos. Throws LAUNCH_FAILED. */
+/** Throws LAUNCH_FAILED if a volume is requested twice, as Mesos does. */
 export function refuseTwice(volumes: readonly WantedVolume[]): void {
   const twice = volumes.find(
     ({ driver, name }, at) => volumes.findIndex((other) => other.driver === driver && other.name === name) < at,
