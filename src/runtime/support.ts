@@ -10,10 +10,10 @@ import { type ContainerizerName, containerizerFor } from './containerizer-names.
 import type { IsolatorName } from './isolators/names.js';
 import { lackingForSystem, unsupportedBySystem } from './lxc/support.js';
 
-/** Brings namespaces/mnt with it. */
+/** The isolator that images require. It implies namespaces/mnt. */
 const IMAGE_ISOLATOR: IsolatorName = 'namespaces/pid';
 
-/** A limit is more than a request: where nothing holds the task to it, the task must not run. Infinity is no limit. */
+/** The fields that require an isolator. A task must not run with a finite limit that cannot be enforced. */
 const NEEDS: readonly (readonly [field: string, isolator: IsolatorName, isAsked: (spec: ContainerSpec) => boolean])[] =
   [
     ['container.mesos.image', IMAGE_ISOLATOR, ({ containerInfo }) => containerInfo?.mesos?.image !== undefined],
@@ -67,13 +67,13 @@ const NEEDS: readonly (readonly [field: string, isolator: IsolatorName, isAsked:
     ['limits.mem', 'cgroups/mem', (spec) => limitsOn(spec).some(({ memMb }) => Number.isFinite(memMb))],
   ];
 
-/** The first field of a request that this agent, with its isolators, cannot have; undefined when all of it can be had. */
+/** Returns the first field that this agent's isolators cannot provide, if any. */
 export function findUnsupported(spec: ContainerSpec, isolation: readonly IsolatorName[]): string | undefined {
   const { containerInfo, within } = spec;
   const owner = containerizerFor(containerInfo);
   if (owner === 'docker') return 'container.docker';
   const need = NEEDS.find(([, isolator, isAsked]) => !isolation.includes(isolator) && isAsked(spec));
-  // The cgroup of a container that runs gives no controllers to those in it.
+  // A running container's cgroup cannot delegate controllers to nested containers.
   const isConfined = within !== undefined && within.size === undefined;
   return (
     unsupportedContainer(containerInfo) ??
@@ -92,13 +92,13 @@ function asksOfLinux({ containerInfo }: ContainerSpec, field: keyof mesos.LinuxI
   return containerInfo?.linux_info?.[field] !== undefined;
 }
 
-/** Without the isolator nothing is confined. */
+/** Whether a seccomp profile is requested. `unconfined` needs no isolator. */
 function isProfileAsked({ containerInfo }: ContainerSpec): boolean {
   const seccomp = containerInfo?.linux_info?.seccomp;
   return seccomp !== undefined && (seccomp.unconfined !== true || seccomp.profile_name !== undefined);
 }
 
-/** Nobody around it has anything to share: each container in a group has all of its own. */
+/** Returns the field that requests a shared namespace, which nested containers do not support. */
 function sharedWithAgent(container: mesos.ContainerInfo | undefined): string | undefined {
   const { ipc_mode: mode, share_pid_namespace: sharesPids } = container?.linux_info ?? {};
   if (sharesPids === true) return 'container.linux_info.share_pid_namespace within another container';
@@ -109,7 +109,7 @@ function hasImageVolume(containerInfo: mesos.ContainerInfo | undefined): boolean
   return containerInfo?.volumes?.some(({ image }) => image !== undefined) === true;
 }
 
-/** As above, of a container's images alone: nobody is to wait for one that cannot be used. */
+/** Like `findUnsupported`, for images only, so that a launch fails before pulling an unusable image. */
 export function findUnsupportedImage(
   containerInfo: mesos.ContainerInfo | undefined,
   isolation: readonly string[],
@@ -121,7 +121,7 @@ export function findUnsupportedImage(
   return isLacking ? 'container.volumes.image (needs --isolation with namespaces/mnt)' : undefined;
 }
 
-/** Its own and those of the container that is made around it. */
+/** Returns the limits of the container and of its task group. */
 function limitsOn({ limits, within }: ContainerSpec): readonly ContainerSpec['limits'][] {
   return within?.size === undefined ? [limits] : [limits, within.size.limits];
 }
@@ -131,8 +131,8 @@ export function hostnameOf(spec: ContainerSpec): string | undefined {
 }
 
 /**
- * Whether a container has limits of its own. One within another has them if it asks for them, inside those of the other; else only that
- * one's hold, and its requests are its share of them.
+ * Whether a container has its own limits. A nested one does only with `share_cgroups: false`. Otherwise its requests
+ * are its share of the parent's limits.
  */
 export function hasOwnLimits({ containerInfo, within }: Pick<ContainerSpec, 'containerInfo' | 'within'>): boolean {
   return within === undefined || containerInfo?.linux_info?.share_cgroups === false;
@@ -156,7 +156,7 @@ export function unsupportedByAll(task: mesos.TaskInfo): string | undefined {
   );
 }
 
-/** Those of a Docker engine are asked for by a parameter. */
+/** Only MESOS containers support the gpus resource. Docker containers request GPUs with a parameter. */
 function unsupportedGpus({ container, resources }: mesos.TaskInfo): string | undefined {
   const owner = containerizerFor(container);
   return owner === 'mesos' || !hasGpus(resources) ? undefined : `resources.gpus in a container of ${owner}`;
@@ -168,8 +168,9 @@ export function hasGpus(resources: readonly mesos.Resource[] = []): boolean {
 }
 
 /**
- * As above, for a task that an executor runs. What is its program's to do is not looked at: the command, container and checks of the task. Without
- * a command the executor is the built-in one, which takes groups only.
+ * Like `unsupportedByAll`, for a task with an executor. A custom executor handles the task's command, container and
+ * checks, so those are not validated. An executor without a command is the default executor, which only runs task
+ * groups.
  */
 export function unsupportedByExecutor(
   executor: mesos.ExecutorInfo,
@@ -193,7 +194,7 @@ export function unsupportedByExecutor(
   );
 }
 
-/** No program runs there that could see them: they are for the tasks. */
+/** The default executor has no process, so GPUs, images and volumes belong on its tasks. */
 function unsupportedFrame({ container, resources }: mesos.ExecutorInfo): string | undefined {
   if (hasGpus(resources)) return 'resources.gpus of a group: give them to its tasks';
   return first([
@@ -204,12 +205,15 @@ function unsupportedFrame({ container, resources }: mesos.ExecutorInfo): string 
 
 const GPU_OF_TASK = 'resources.gpus in a task of an executor: give them to the executor';
 
-/** Of a type that came later, or without what belongs to its type. */
+/** Whether a check has an unknown type or lacks the fields of its type. */
 function isUnknown<T>(check: T | undefined, validate: (check: T) => unknown): boolean {
   return check !== undefined && validate(check) !== undefined;
 }
 
-/** The same for a program that runs beside a task: it has what that has, and a terminal if it likes. */
+/**
+ * Returns the first unsupported field of an exec session, which inherits the task's container and may only add a
+ * terminal.
+ */
 export function unsupportedBySession(
   command: mesos.CommandInfo,
   container: mesos.ContainerInfo | undefined,
@@ -230,13 +234,13 @@ export function unsupportedBySession(
   );
 }
 
-/** Present members; an empty list counts as absent. */
+/** Returns the name of the first member that is set. An empty list is treated as unset. */
 function first(members: readonly (readonly [string, unknown])[], prefix = ''): string | undefined {
   const found = members.find(([, value]) => value !== undefined && !(Array.isArray(value) && value.length === 0));
   return found === undefined ? undefined : `${prefix}${found[0]}`;
 }
 
-/** Whether anybody says what to run: an image may, in the place of a command that is no shell's. */
+/** Whether there is a program to run. An image can supply it for a non-shell command. */
 export function hasProgram(
   command: mesos.CommandInfo | undefined,
   container: mesos.ContainerInfo | undefined,
@@ -249,7 +253,7 @@ export function hasProgram(
 
 function unsupportedCommand(command: mesos.CommandInfo | undefined, prefix = 'command.'): string | undefined {
   if (command === undefined) return undefined;
-  // Nobody here could look it up.
+  // Agents cannot resolve secret references.
   const lacking = command.environment?.variables?.find(
     ({ secret, type }) => (type === 'SECRET' || secret !== undefined) && secret?.value === undefined,
   );
@@ -279,7 +283,7 @@ function unsupportedDocker(container: mesos.ContainerInfo, owner: ContainerizerN
   }
 }
 
-/** What only those of type MESOS can have. */
+/** Returns a field that only containers of type MESOS support. */
 function unsupportedByEngine({ volumes }: mesos.ContainerInfo): string | undefined {
   const hasImages = volumes?.some(({ image }) => image !== undefined) === true;
   return hasImages ? 'container.volumes.image in a container of type DOCKER' : undefined;
@@ -305,7 +309,7 @@ function unsupportedVolume({ host_path, image, source }: mesos.Volume): string |
 
 function unsupportedLinux(linux: mesos.LinuxInfo | undefined): string | undefined {
   if (linux === undefined) return undefined;
-  // False is what every container gets. Of cgroups there is something to share only within another one: see `findUnsupported`.
+  // False is the default. `share_cgroups` only matters for nested containers; see `findUnsupported`.
   const wanted = Object.entries(linux).filter(
     ([name, value]) => name !== 'share_cgroups' && !(name.startsWith('share_') && value === false),
   );
@@ -314,10 +318,10 @@ function unsupportedLinux(linux: mesos.LinuxInfo | undefined): string | undefine
 
 function unsupportedResources(resources: readonly mesos.Resource[]): string | undefined {
   for (const resource of resources) {
-    // Nothing is asked for.
+    // A zero amount requests nothing.
     if (resource.scalar?.value === 0) continue;
     if (resource.provider_id !== undefined) return `resources.provider_id (${resource.name})`;
-    // A persistent volume is looked at with the others of the task (runtime/volumes).
+    // Persistent volumes are validated together in runtime/volumes.
     if (resource.disk?.persistence !== undefined) continue;
     if (resource.shared !== undefined) return `resources.shared (${resource.name})`;
     if (resource.disk?.volume !== undefined) return 'resources.disk.volume';

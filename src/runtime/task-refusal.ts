@@ -9,7 +9,7 @@ import { hasProgram, unsupportedByAll, unsupportedByExecutor } from './support.j
 import { taskVolumeUses } from './volumes/task-volume-uses.js';
 import { volumeUsesOf } from './volumes/volume.js';
 
-/** The tasks that a master orders together, and their executor. */
+/** The tasks of one launch command from the master, and their executor. */
 export interface TaskOrder {
   readonly executor?: mesos.ExecutorInfo | undefined;
   readonly tasks?: readonly mesos.TaskInfo[] | undefined;
@@ -39,7 +39,9 @@ export function findAgentRefusal(order: TaskOrder, requested: mesos.TaskInfo): s
   return hasProgram(command, container) ? undefined : 'command.value is missing';
 }
 
-/** A network that its tasks share is made with the first of them, which may bring the ports. */
+/**
+ * Validates a new executor's container. Its shared network is created with the first tasks, which may supply the ports.
+ */
 function executorFault({ executor, launch_executor, tasks = [] }: TaskOrder): Rejection | undefined {
   if (executor === undefined || !launch_executor) return undefined;
   return findContainerFault(

@@ -1,4 +1,4 @@
-/** From what a supervisor recorded to what the agent is told. Pure. */
+/** Converts a supervisor's status record to a `ContainerTermination`. Pure. */
 import type { ContainerTermination } from './containerizer.js';
 import { describeOutsideOom, memoryLimitation } from './isolators/cgroups-mem.js';
 import type { Limitation } from './isolators/isolator.js';
@@ -10,7 +10,7 @@ const PIDS_LIMIT = {
   failureCause: 'pids-limit',
 } as const;
 
-/** A complete record: the program ran, or proof that it never did. */
+/** Converts a complete status record, which may show that the program never started. */
 export function terminationOf(
   containerId: string,
   record: ContainerStatusRecord,
@@ -31,7 +31,9 @@ export function terminationOf(
   };
 }
 
-/** The supervisor died without a record: its init dies with it and the rest is killed, so signal 9 it was. */
+/**
+ * Reports SIGKILL for a supervisor that died without a status, because all its container's processes are then killed.
+ */
 export function killedTermination(
   containerId: string,
   memory: MemoryRecord | undefined,
@@ -40,7 +42,7 @@ export function killedTermination(
   return { containerId, waitStatus: SIGKILL, limitation, cause: describeOutsideOom(memory) };
 }
 
-/** Nothing is known any more, as after a reboot. */
+/** Reports a termination with an unknown exit status, as after a reboot. */
 export function unknownTermination(containerId: string): ContainerTermination {
   return { containerId };
 }

@@ -1,39 +1,42 @@
 /**
- * Who the users of a container with namespaces/user are outside. Where the agent is root, root in there is nobody, and so are all that its programs
- * make up; a task's own user stays who it is, with its groups, so it has its files on both sides. Pure.
+ * Id maps for namespaces/user. On a root agent, the container's root and other ids map to unused host ids. The task's
+ * own user and groups map to themselves, so it owns its files on both sides. Pure.
  */
 import { MesoError } from '../base/error.js';
 import type { Owner } from './sandbox/make-below.js';
 import type { UserIds } from './users.js';
 
-/** As /proc/PID/uid_map and gid_map have it: first id inside, first outside, how many. */
+/** Contents of /proc/PID/uid_map and gid_map. Each line has the first inside id, the first outside id and a count. */
 export interface UserMap {
   readonly uidMap: string;
   readonly gidMap: string;
   readonly denySetgroups: boolean;
 }
 
-/** As many as images have. */
+/** Size of the id range that images use. */
 const IDS = 65_536;
-/** Above all that useradd, systemd and others give out, and what programs take for negative numbers is above it. */
+/**
+ * Start of the unused host range: above the ids that useradd and systemd allocate, and below those that programs read
+ * as negative.
+ */
 export const DEFAULT_FIRST_ID = 0x7000_0000;
-/** Files of a volume can belong to anybody. So many ids further on nobody has any. */
+/** Offset that maps all higher ids, which may own files in a volume, to unused host ids. */
 const SHIFT = 0x8000_0000;
-/** The last number is none. */
+/** Number of valid ids; 2^32 - 1 itself is invalid. */
 const ALL_IDS = 0xffff_ffff;
 /** The number of ranges of `IDS` above `SHIFT` that host users get. It is prime, so that uids with a round offset do not collide. */
 const SUBORDINATE_RANGES = 32_749;
-/** A page, which is what the kernel reads. */
+/** The kernel reads at most one page of an id map. */
 const MOST_BYTES = 4000;
 
-/** Root is who it is outside, without its privileges there. */
+/** The identity map: root keeps its host id but not its host capabilities. */
 export const SAME_IDS: UserMap = {
   uidMap: `0 0 ${ALL_IDS}`,
   gidMap: `0 0 ${ALL_IDS}`,
   denySetgroups: false,
 };
 
-/** `user`: whom the task runs as. `firstId`: of those that are nobody's. Throws LAUNCH_FAILED. */
+/** Returns the map for a task that runs as `user`. `firstId` starts the unused host range. Throws LAUNCH_FAILED. */
 export function userMapOf(user: UserIds, agent: Owner, firstId = DEFAULT_FIRST_ID): UserMap {
   if (agent.uid !== 0) return rootlessUserMap(agent, agent);
   const groups = user.uid === 0 ? [] : [user.gid, ...user.groups];
@@ -67,7 +70,7 @@ export function subordinateUserMap(user: UserIds, hostUser: Owner): UserMap {
 
 interface Range {
   readonly start: number;
-  /** Not in it. */
+  /** Exclusive. */
   readonly end: number;
 }
 
@@ -81,7 +84,7 @@ function mapAround(ids: readonly number[], firstId: number): string {
       `there can be no user namespace: the id ${taken} is one of those that --user-namespace-first-id takes for nobody's`,
     );
   const own = kept.map((id) => ({ start: id, end: id + 1 }));
-  // Nobody has two ids outside, nor two the same one.
+  // The map must be one-to-one, so exclude host ids that are already used.
   const usedOutside = [...own, nobodys].map(({ end, start }) => ({ start: start - SHIFT, end: end - SHIFT }));
   return [
     ...without({ start: 0, end: IDS }, own).map((range) => lineOf(range, firstId)),
@@ -104,7 +107,7 @@ function without(range: Range, holes: readonly Range[]): readonly Range[] {
   return [...parts, { start, end: range.end }].filter(({ end, start: first }) => first < end);
 }
 
-/** Who that is on the machine. */
+/** Translates a container user's ids to host ids. */
 export function outsideOf(user: UserIds, { gidMap, uidMap }: Pick<UserMap, 'gidMap' | 'uidMap'>): UserIds {
   const groupOutside = (gid: number) => idOutside(gid, gidMap);
   return { uid: idOutside(user.uid, uidMap), gid: groupOutside(user.gid), groups: user.groups.map(groupOutside) };

@@ -1,6 +1,6 @@
 /**
- * User names to numbers: /etc/passwd and /etc/group first, then the name services through getent and id, since Node
- * offers neither. Answers are kept for a short while, so that a stream of launches does not read files each time.
+ * Resolves user names to ids from /etc/passwd and /etc/group, then from NSS with getent and id, since Node has no API
+ * for either. Results are cached briefly, so that frequent launches do not reread the files.
  */
 import { readFile } from 'node:fs/promises';
 import type { Clock } from '../base/clock.js';
@@ -46,7 +46,7 @@ export function isUnknownUserError(error: unknown): boolean {
   return error instanceof MesoError && error.details.isUnknownUser === true;
 }
 
-/** Empty where there is none; any other failure says nothing about who exists. */
+/** Returns '' for a missing file. Other errors are thrown, because they do not mean that the user is unknown. */
 async function readText(path: string): Promise<string> {
   try {
     return await readFile(path, 'utf8');

@@ -1,6 +1,6 @@
 /**
- * Containers that are looked at again and again, and told when they have what they did not ask for. One within another counts with that one, which
- * asked for both.
+ * Tracks the containers that a monitor polls, and notifies their watchers when they exceed their allocation. Nested
+ * containers are charged to the top-level one, whose resources cover both.
  */
 import { deferred } from './deferred.js';
 import type { ContainerResources, RunningContainer } from './isolators/isolator.js';
@@ -9,29 +9,29 @@ type Member = Pick<RunningContainer, 'containerId' | 'cgroup' | 'within'>;
 
 interface Top {
   readonly sandboxDir: string;
-  /** undefined: nobody knows. */
+  /** The allocated resources, if known. */
   readonly resources: ContainerResources | undefined;
 }
 
-/** A container with all that are in it, and run. */
+/** A top-level container and its running members. */
 export interface WatchedGroup extends Top {
   readonly containerId: string;
   readonly members: readonly Member[];
 }
 
 export class WatchedContainers<Excess> {
-  /** Those that are in no other one. */
+  /** Top-level containers by id. */
   readonly #tops = new Map<string, Top>();
   readonly #running = new Map<string, { readonly member: Member; readonly tell: (excess: Excess) => void }>();
 
-  /** `begin`: called when there is somebody to look at; there may have been before. */
+  /** `begin` starts polling. It is called on every `enter`, so it must be idempotent. */
   constructor(private readonly begin: () => void) {}
 
   get isEmpty(): boolean {
     return this.#tops.size === 0;
   }
 
-  /** One that is in no other one; further calls change nothing. */
+  /** Registers a top-level container. Idempotent. */
   enter(containerId: string, top: Top): void {
     if (!this.#tops.has(containerId)) this.#tops.set(containerId, top);
     this.begin();
@@ -50,7 +50,7 @@ export class WatchedContainers<Excess> {
     return this.#tops.get(containerId);
   }
 
-  /** Settles when it is told, with undefined once it has ended. */
+  /** Resolves with a reported excess, or with undefined when the container terminates. */
   watch(container: RunningContainer): Promise<Excess | undefined> {
     const { containerId } = container;
     const excess = deferred<Excess | undefined>();
@@ -77,7 +77,7 @@ export class WatchedContainers<Excess> {
     }));
   }
 
-  /** All of them. */
+  /** Reports the excess to every member of the group. */
   tell({ members }: WatchedGroup, excess: Excess): void {
     for (const { containerId } of members) this.#running.get(containerId)?.tell(excess);
   }

@@ -1,4 +1,4 @@
-/** What isolators look at from time to time, with the helpers that look; one for each agent. */
+/** Creates an agent's disk and port monitors, which the polling isolators use. */
 import type { Logger } from '../base/system/logger.js';
 import type { RangeList } from '../offers/resources/resource-value.js';
 import type { ContainerMemory } from './container-memory.js';
@@ -13,22 +13,22 @@ import { type PortSettings, PortWatch } from './ports/port-watch.js';
 import { rootsDir } from './sandbox/paths.js';
 
 export interface DiskSettings extends DiskWatchSettings {
-  /** Where containers have their files. */
+  /** The agent's work directory. */
   readonly workDir: string;
-  /** Numbers for quotas of the kernel, which nobody else uses on that disk (--xfs-project-range). */
+  /** Quota project ids reserved for this agent (--xfs-project-range). */
   readonly projectRange: RangeList;
-  /** Who has reached its quota is ended, in place of being refused more (--xfs-kill-containers). */
+  /** Whether to kill containers at their quota instead of failing writes (--xfs-kill-containers). */
   readonly killsAtQuota: boolean;
 }
 
 export interface WatchSettings {
-  /** With disk/du or disk/xfs. */
+  /** Settings of disk/du and disk/xfs. */
   readonly disk?: DiskSettings | undefined;
-  /** With network/ports. */
+  /** Settings of network/ports. */
   readonly ports?: PortSettings | undefined;
 }
 
-/** undefined: its isolator is not in force. */
+/** The agent's monitors. Each is undefined unless its isolator is enabled. */
 export interface Watches {
   readonly disk?: DiskWatch | undefined;
   readonly projects?: ProjectWatch | undefined;

@@ -104,8 +104,8 @@ static uint64_t read_number(int dir, const char *name) {
 }
 
 /*
- * The latest sizes that still show the container at its limit: once the kernel has killed, memory.stat falls to nothing
- * within moments, so a look that finds less than half of what an earlier one found came too late.
+ * Samples memory.stat. It drops to zero right after an OOM kill, so a sample below half of the previous one is
+ * discarded as too late.
  */
 static void look_at_sizes(int dir, struct memory_facts *facts) {
   char text[8192];
@@ -121,8 +121,9 @@ static void look_at_sizes(int dir, struct memory_facts *facts) {
 }
 
 /*
- * memory.events counts what happened in cgroups below as well, memory.events.local (Linux 5.2) does not. Who was killed
- * at a limit that the task itself has set below counts for nothing: the container's limit was not hit, nor those above.
+ * Reads the OOM counters. memory.events includes child cgroups; memory.events.local (Linux 5.2) does not. Kills at a
+ * limit that the task set in a child cgroup are ignored, because neither the container's limit nor an ancestor's was
+ * hit.
  */
 static void read_kills(int dir, const char *events, struct memory_facts *facts) {
   char text[1024];
@@ -151,8 +152,8 @@ void cgroup_watch_memory(struct memory_watch *watch, int dir, const char *events
 }
 
 /*
- * The container is at its limit, and may be killed next. Looked at now, since the sizes are gone once the kernel has killed; not more often than
- * once a second, since a container may live at its limit for long.
+ * Samples memory when the container hits its limit, before an OOM kill frees it. Samples at most once a second, because
+ * a container may stay at its limit for a long time.
  */
 void cgroup_look_at_memory(struct memory_watch *watch) {
   char acknowledged[512];
@@ -161,7 +162,7 @@ void cgroup_look_at_memory(struct memory_watch *watch) {
     watch->events = -1;
     return;
   }
-  /* The first time this tells only that nobody had read the file yet. */
+  /* The first event only means that the file had not been read yet. */
   if (!watch->is_polled) {
     watch->is_polled = true;
     return;

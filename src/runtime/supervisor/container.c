@@ -1,8 +1,8 @@
 /*
- * The supervisor of one container. It makes the container, waits for "go", pumps its output, and when the task's
- * process ends kills what is left, writes the status and removes the cgroup. After "go" it needs nobody: launcher and
- * agent may die. Before "go" it undoes everything when the launcher goes away, so that no unrecorded task ever runs.
- * It stays outside the container's cgroup and pid namespace, and never forks or allocates once the task runs.
+ * The supervisor of one container. It creates the container, waits for "go" and copies its output. When the task exits,
+ * it kills the remaining processes, writes the status and removes the cgroup. After "go" it is independent of the
+ * launcher and agent. Before "go" it rolls back if the launcher exits, so no unrecorded task ever runs. It stays
+ * outside the container's cgroup and pid namespace, and never forks or allocates once the task runs.
  */
 #define _GNU_SOURCE
 #include "container.h"
@@ -47,9 +47,12 @@
 #define REMOVE_ATTEMPTS 50
 #define STATUS_ATTEMPTS 120
 #define STATUS_RETRY_MS 500
-/* After the container is dead a pipe holds at most its capacity; more comes from outside and is not ours to wait for. */
+/*
+ * Limit for draining a pipe after the container exits. Anything beyond the pipe's capacity comes from an outside
+ * writer.
+ */
 #define MAX_DRAIN_BYTES (1 << 20)
-/* How long the end of a task waits for an agent that takes no output; one that is used by somebody has the time it needs. */
+/* How long a task's exit waits for an agent that is not reading output. Exec sessions have no timeout. */
 #define HAND_OVER_MS 1000
 
 struct container {
@@ -73,7 +76,7 @@ static void send_event(struct container *c, enum event_type type, const void *pa
   if (c->control < 0 || length >= sizeof message) return;
   message[0] = (uint8_t)type;
   memcpy(message + 1, payload, length);
-  /* A launcher that is gone shows at the next read of the socket, and is dealt with there. */
+  /* Errors are ignored: the next read of the socket detects a dead launcher. */
   send(c->control, message, length + 1, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
@@ -103,7 +106,7 @@ static void kill_init(const struct container *c) {
 
 /* Returns when no process of the container is left. One that the kernel cannot kill yet (state D) is waited for. */
 static void kill_everything(struct container *c) {
-  /* Not left to the cgroup: a task that is root can have moved init out of it. */
+  /* Kill init directly, because a root task may have moved it out of the cgroup. */
   if (c->init > 0 && !c->init_dead) kill_init(c);
   bool populated = c->cgroup >= 0 && cgroup_populated(c->cgroup);
   if (populated) cgroup_kill(c->cgroup);
@@ -122,7 +125,10 @@ static void kill_everything(struct container *c) {
 
 static void remove_cgroup(const struct container *c) {
   for (int attempt = 0; c->cgroup >= 0 && attempt < REMOVE_ATTEMPTS; attempt++) {
-    /* Supervisors of containers in it read there how these ended, and remove them; those that were killed do not. */
+    /*
+     * Supervisors of nested containers read and remove their own cgroups. Force removal only at the end, in case they
+     * were killed.
+     */
     bool with_containers = attempt == REMOVE_ATTEMPTS - 1;
     if (cgroup_remove(c->plan->cgroup, with_containers) == 0 || errno != EBUSY) break;
     poll(NULL, 0, KILL_POLL_MS);
@@ -130,7 +136,7 @@ static void remove_cgroup(const struct container *c) {
   outer_leave(c->plan);
 }
 
-/* Undoes a launch: nothing is left, and the launcher is told why. */
+/* Rolls back the launch completely, reports the cause to the launcher and exits. */
 static _Noreturn void give_up(struct container *c, uint32_t stage, uint32_t error, const char *detail) {
   kill_everything(c);
   remove_cgroup(c);
@@ -144,7 +150,10 @@ static _Noreturn void give_up(struct container *c, uint32_t stage, uint32_t erro
   _exit(1);
 }
 
-/* The agent died before "go": it may have recorded the container, so it finds proof that the task never ran. */
+/*
+ * Rolls back when the agent dies before "go". It may have checkpointed the container, so a status records that the task
+ * never ran.
+ */
 static _Noreturn void give_up_orphaned(struct container *c) {
   kill_everything(c);
   c->status = (struct status_record){.launched = false, .finished_ms = wall_clock_ms(), .cpu_us = -1};
@@ -156,7 +165,7 @@ static _Noreturn void give_up_orphaned(struct container *c) {
 static void open_sandbox(struct container *c) {
   const struct plan *plan = c->plan;
   c->sandbox = open_through(plan->top, plan->sandbox, O_RDONLY | O_DIRECTORY);
-  /* One that a program is only a guest in belongs to somebody already. */
+  /* An exec session must not change the owner of the task's sandbox. */
   if (c->sandbox < 0 || (plan->gives_away && plan->lasting && fchown(c->sandbox, plan->owner_uid, plan->owner_gid) < 0))
     give_up(c, STAGE_SANDBOX, (uint32_t)errno, plan->sandbox);
 }
@@ -175,7 +184,7 @@ static void open_log(struct container *c, struct log_pump *log, const char *name
   if (plan->lasting && log_open(log) < 0) give_up(c, STAGE_LOGS, (uint32_t)errno, name);
 }
 
-/* A pipe between us and the task; ours does not block. */
+/* Creates a pipe for a standard stream. The supervisor's end is nonblocking. */
 static void make_stream(struct container *c, int *ours, int *theirs, bool we_read) {
   const struct plan *plan = c->plan;
   int ends[2];
@@ -190,7 +199,7 @@ static void make_stream(struct container *c, int *ours, int *theirs, bool we_rea
   fcntl(*ours, F_SETFL, O_NONBLOCK);
 }
 
-/* Into the logs, or to the agent, which may have the input as well. */
+/* Connects the task's output to the logs or to the agent, which may also supply stdin. */
 static void make_streams(struct container *c, struct init_pipes *inside, int *terminal) {
   const struct plan *plan = c->plan;
   struct streams *s = &c->streams;
@@ -212,7 +221,7 @@ static void make_streams(struct container *c, struct init_pipes *inside, int *te
   make_stream(c, plan->streams ? &s->outputs[1] : &c->logs[1].pipe, &inside->stderr_end, true);
 }
 
-/* Without an answer the task has failed, and said why in the setup pipe. */
+/* Receives the pty master from the task. If none arrives, the task has reported a failure on the setup pipe. */
 static void take_terminal(struct container *c, int from) {
   union {
     struct cmsghdr header;
@@ -258,8 +267,9 @@ static void make_pipe(struct container *c, int *ours, int *theirs, bool we_read)
 }
 
 /*
- * The agent may be protected from the OOM killer, or offered to it; its tasks are neither, but for those that others need not lack memory
- * for. Set here, around the clone, since a process in a user namespace cannot lower its score. We get our own back, which needs no privilege.
+ * Clones with the given oom_score_adj, so that tasks do not inherit the agent's: 1000 for revocable memory, otherwise
+ * 0. It is set around the clone because a process in a user namespace cannot lower it. Restoring the supervisor's score
+ * needs no privilege.
  */
 static long clone_with_score(struct clone_args *args, const char *score) {
   static const char *const path = "/proc/self/oom_score_adj";
@@ -274,8 +284,8 @@ static long clone_with_score(struct clone_args *args, const char *score) {
 }
 
 /*
- * An agent without root has what it takes only in the user namespace: there init makes it. So it does where files get other owners, which takes
- * mounts that nobody else is to have.
+ * Creates the root and /sys mounts. Init creates the root instead on a rootless agent, which is only privileged in the
+ * user namespace, and for idmapped roots, which need private intermediate mounts.
  */
 static void open_root(struct container *c, struct init_pipes *inside) {
   const struct plan *plan = c->plan;
@@ -285,7 +295,7 @@ static void open_root(struct container *c, struct init_pipes *inside) {
   bool makes_root = has_own_root && inside->users < 0;
   if (makes_root) inside->root = root_open(plan, -1, wrong, sizeof wrong);
   if (makes_root && inside->root < 0) give_up(c, STAGE_ROOT, (uint32_t)errno, wrong);
-  /* It shows the network in which it is made. */
+  /* A sysfs shows the network namespace in which it was created. */
   inside->sys = root_open_sys(has_own_root);
   if (inside->sys < 0) give_up(c, STAGE_ROOT, (uint32_t)errno, "/sys");
 }
@@ -334,7 +344,7 @@ static void create_init(struct container *c) {
   close(inside.go);
   if (plan->join != 0) {
     close(born_end);
-    /* Without an answer it has failed, and said why in the setup pipe. */
+    /* If no pid arrives, the child has reported a failure on the setup pipe. */
     pid_t joined;
     if (read(born, &joined, sizeof joined) == sizeof joined) c->init = joined;
     close(born);
@@ -422,7 +432,7 @@ enum source {
   CONTROL, SETUP, REPORTS, SIGNALS, STDOUT, STDERR, MEMORY, OUTER_MEMORY, STREAMS, PORTS = STREAMS + STREAM_SOURCES, SOURCES = PORTS + PORT_SOURCES
 };
 
-/* Whoever used the program is gone, or the agent in between. */
+/* Whether an exec session has lost its client or the agent. */
 static bool is_deserted(const struct container *c) {
   return c->went && !c->plan->lasting && c->streams.agent < 0;
 }
@@ -438,7 +448,7 @@ static int apply_backpressure(const struct container *c, struct pollfd polls[SOU
   return timeout_ms;
 }
 
-/* Until init is dead and the fate of the program's start is known. */
+/* Runs the event loop until init has exited and the result of exec is known. */
 static void run(struct container *c) {
   bool has_ports = has_own_network(c->plan);
   while (!c->init_dead || c->setup >= 0) {
@@ -487,14 +497,14 @@ static void finish(struct container *c) {
   if (has_own_network(c->plan)) unlinkat(c->record, PORTS_SOCKET, 0);
   struct status_record *status = &c->status;
   status->launched = true;
-  /* No word from init: it was killed, and the task with it. */
+  /* Without a report, init and the task were killed. */
   status->wait_status = c->reported ? c->report.wait_status : SIGKILL;
-  /* One that was killed while it cleaned up had a task that ended earlier. */
+  /* If init was killed during a graceful shutdown, its report predates the container's exit. */
   status->finished_ms = c->reported && WIFEXITED(c->init_status) ? c->report.finished_ms : wall_clock_ms();
   /* On a busy machine a short task can exit before we see that it has started. */
   if (status->started_ms > status->finished_ms) status->started_ms = status->finished_ms;
   const struct rusage *usage = c->reported ? &c->report.usage : &c->init_usage;
-  /* A task that died with init was never waited for: its size is not known. */
+  /* A task that died with init was never waited for, so its peak RSS is unknown. */
   status->max_rss_kb = c->reported ? usage->ru_maxrss : 0;
   status->cpu_us = c->cgroup >= 0 ? cgroup_cpu_us(c->cgroup) : -1;
   if (status->cpu_us < 0)
@@ -504,7 +514,7 @@ static void finish(struct container *c) {
   status->refused_fork = c->cgroup >= 0 && cgroup_refused_fork(c->cgroup);
   status->memory = c->memory.facts;
   outer_explain(&c->outer, &status->memory, status->wait_status == SIGKILL);
-  /* A full disk may have room again; without the record the exit status would be lost. */
+  /* Retry in case disk space is freed, because the exit status would otherwise be lost. */
   for (int attempt = 0; record_write_status(c->record, status) < 0 && attempt < STATUS_ATTEMPTS; attempt++)
     poll(NULL, 0, STATUS_RETRY_MS);
   remove_cgroup(c);

@@ -19,7 +19,7 @@ int devices_load(const void *program, size_t size) {
 int devices_limit(int cgroup, const void *program, size_t size) {
   int loaded = devices_load(program, size);
   if (loaded < 0) return -1;
-  /* Whoever has cgroups in this one may forbid more there. */
+  /* BPF_F_ALLOW_MULTI lets child cgroups add further restrictions. */
   union bpf_attr attach = {.target_fd = (uint32_t)cgroup,
                            .attach_bpf_fd = (uint32_t)loaded,
                            .attach_type = BPF_CGROUP_DEVICE,

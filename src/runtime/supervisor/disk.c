@@ -1,8 +1,8 @@
 /*
- * Measures what directories take of the disk, for an agent that has better things to do. A request on standard input is their absolute paths, each
- * ended by NUL, and an empty one. It is answered on standard output by a line: errno, 0 if done, and the bytes.
+ * Measures the disk usage of directories for the agent. A request on stdin is a list of NUL-terminated absolute paths,
+ * followed by an empty one. The response on stdout is a line with the errno (0 on success) and the bytes.
  *
- * A file with several names counts for each in part, so nothing has to be remembered. What is not there takes nothing.
+ * A file's size is divided among its hard links, so no inode table is needed. Missing paths are ignored.
  */
 #define _GNU_SOURCE
 #include "disk.h"
@@ -15,7 +15,7 @@
 #include "tree.h"
 
 #define BLOCK_BYTES 512
-/* Tasks come first. */
+/* Nice value that gives tasks priority. */
 #define PRIORITY 10
 
 static int add_size(void *sum, int dir, const char *name, const struct stat *node) {

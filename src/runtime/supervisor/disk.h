@@ -1,4 +1,4 @@
-/* What directories of tasks take of the disk (disk.c). */
+/* Disk usage measurement (disk.c). */
 #ifndef MESOCTL_DISK_H
 #define MESOCTL_DISK_H
 

@@ -1,4 +1,4 @@
-/* Finds a program by PATH and runs it, a script without a first line by the shell. */
+/* Finds a program in PATH and executes it. A script without a shebang runs in the shell. */
 #define _GNU_SOURCE
 #include "execute.h"
 
@@ -61,7 +61,7 @@ void execute(const char *program, char *const argv[]) {
     int size = snprintf(place, sizeof place, "%.*s%s%s", (int)length, dir, length == 0 ? "" : "/", program);
     if (size > 0 && (size_t)size < sizeof place) {
       run(place, argv);
-      /* A file that is found says more than a directory that is closed. */
+      /* A missing interpreter is a more useful error than an inaccessible directory. */
       if (errno == ELIBACC || (errno == EACCES && error != ELIBACC)) error = errno;
       else if (errno != EACCES && !is_elsewhere(errno)) return;
     }

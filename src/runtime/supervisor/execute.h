@@ -1,10 +1,11 @@
-/* Becomes a program. */
+/* Executes the task's program. */
 #ifndef MESOCTL_EXECUTE_H
 #define MESOCTL_EXECUTE_H
 
 /*
- * As execvp(3), but for what images bring: a program of another kind of machine is no script for the shell (ENOEXEC), and one whose
- * interpreter or loader is not there is told from one that is not there itself (ELIBACC). Returns only where it fails, with errno.
+ * Like execvp(3), with clearer errors for images: a binary for another architecture fails with ENOEXEC instead of
+ * running in the shell, and a missing interpreter or loader gives ELIBACC instead of ENOENT. Returns only on failure,
+ * with errno set.
  */
 void execute(const char *program, char *const argv[]);
 

@@ -73,7 +73,10 @@ int open_through(const char *top, const char *path, int flags) {
   return dir < 0 ? -1 : open_inside(dir, path + length + 1, flags);
 }
 
-/* A number of /proc/PID/stat, fields counted as in proc(5) and after the name; false: there is no such process. */
+/*
+ * Reads a numeric field of /proc/PID/stat, numbered as in proc(5) and at least 3. Returns false if the process does not
+ * exist.
+ */
 static bool find_stat_field(pid_t pid, int wanted, uint64_t *out) {
   char path[32], text[1024];
   snprintf(path, sizeof path, "/proc/%d/stat", pid);
@@ -88,7 +91,7 @@ static bool find_stat_field(pid_t pid, int wanted, uint64_t *out) {
 
 int listen_at(int dir, const char *name, int most_waiting) {
   struct sockaddr_un address = {.sun_family = AF_UNIX};
-  /* By descriptor: the path may be longer than an address can be. */
+  /* Bind through the descriptor, because the full path may not fit in sun_path. */
   snprintf(address.sun_path, sizeof address.sun_path, "/proc/self/fd/%d/%s", dir, name);
   int listener = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   if (listener < 0) return -1;

@@ -13,11 +13,11 @@ int write_all(int fd, const void *bytes, size_t length);
 int write_file_at(int dir, const char *name, const char *value);
 /* Reads at most size-1 bytes and ends them with NUL. */
 ssize_t read_file_at(int dir, const char *name, char *out, size_t size);
-/* Opens what lies below `dir` without following a link, of which its owner may have put any there; `dir` is closed. */
+/* Opens `path` below the untrusted `dir` without following symbolic links. Closes `dir`. */
 int open_inside(int dir, const char *path, int flags);
-/* The same for an absolute path that leads through `top`; else it must be a directory. */
+/* Opens an absolute path without following symbolic links below `top`. Any other path must be a directory. */
 int open_through(const char *top, const char *path, int flags);
-/* A socket of that name in `dir`, which is made; nonblocking. */
+/* Creates a nonblocking Unix socket that listens at `name` in `dir`. */
 int listen_at(int dir, const char *name, int most_waiting);
 /* Field 22 of /proc/PID/stat: clock ticks between boot and the start of the process; 0 when there is none. */
 uint64_t start_ticks_of(pid_t pid);
@@ -25,7 +25,7 @@ uint64_t start_ticks_of(pid_t pid);
 pid_t parent_of(pid_t pid);
 /* Closes every descriptor from 3 on that is not in `keep`; `keep` is sorted in place. */
 void close_all_but(int *keep, size_t count);
-/* Keeps errno; -1 is none. */
+/* Closes `fd` unless it is -1, and preserves errno. */
 void close_quietly(int fd);
 int64_t wall_clock_ms(void);
 

@@ -1,8 +1,8 @@
 /*
- * Pid 1 of a container. It finishes the namespaces from inside, forks the task, reaps
- * orphans, passes signals from outside on to every process of the container, reports how the task ended and exits, at
- * once or, when the container was told to end, after the last process; the kernel then kills what is left in the pid
- * namespace. It must never outlive its supervisor. With PROCESS_PID_1 it executes the task instead of forking it.
+ * Pid 1 of a container. It sets up the namespaces from inside, forks the task, reaps orphans, forwards external signals
+ * to all processes and reports the task's exit. It then exits, or after a stop signal waits for the last process; the
+ * kernel kills the rest of the pid namespace. It must never outlive its supervisor. With PROCESS_PID_1 it executes the
+ * task instead of forking it.
  */
 #define _GNU_SOURCE
 #include "init.h"
@@ -43,7 +43,7 @@
 #include "title.h"
 #include "users.h"
 
-/* Younger than the headers of the C library: MS_NOSYMFOLLOW of mount(2), and how statvfs(3) tells it. */
+/* MS_NOSYMFOLLOW of mount(2) and ST_NOSYMFOLLOW of statvfs(3), which older headers lack. */
 #define SET_NOSYMFOLLOW 256u
 #define IS_NOSYMFOLLOW 0x2000u
 
@@ -66,8 +66,8 @@ static bool is_in_sandbox(const struct plan *plan, const char *path) {
 }
 
 /*
- * A remount sets all of a mount's own flags (those of access times apart). What the file system outside may not do is
- * not ours to allow, and in a user namespace the kernel refuses to.
+ * Remounts while preserving existing restrictions. A remount replaces all per-mount flags except atime. The host's
+ * restrictions must not be lifted, and in a user namespace the kernel refuses to.
  */
 static int remount(const struct mount_step *step, const char *target) {
   struct statvfs facts;
@@ -77,7 +77,7 @@ static int remount(const struct mount_step *step, const char *target) {
   return mount(NULL, target, NULL, step->flags | kept, NULL);
 }
 
-/* By its path, or where a task may put a link in the way by an open descriptor. */
+/* Mounts at `target`, which is a /proc/self/fd path wherever a task could plant a symbolic link. */
 static int mount_plain(const struct mount_step *step, const char *target) {
   const char *type = step->type[0] == '\0' ? NULL : step->type;
   const char *data = step->data[0] == '\0' ? NULL : step->data;
@@ -137,7 +137,7 @@ static void link_task_streams(pid_t task) {
   }
 }
 
-/* It is 2, unless a helper process has mounted the image. */
+/* Predicts the task's pid, which is 2 unless a helper process has mounted the image. */
 static pid_t next_pid(void) {
   char last[16];
   return read_file_at(AT_FDCWD, "/proc/sys/kernel/ns_last_pid", last, sizeof last) > 0 ? atoi(last) + 1 : 2;
@@ -148,7 +148,10 @@ static void build_namespaces(const struct plan *plan, struct init_pipes *pipes) 
   if (plan->clone_flags & CLONE_NEWNS) {
     if (mounts_begin(plan) < 0) fail(setup, STAGE_MOUNT, "/");
     if (plan->root.layer_count == 0 && pipes->sys >= 0 && network_show(pipes->sys) < 0) fail(setup, STAGE_MOUNT, "/sys");
-    /* Before these hide parts of the machine, ours among them; volumes are not to show those. */
+    /*
+     * Assemble the root before the mounts below mask the agent's directories. Volumes follow, so they cannot expose
+     * those.
+     */
     if (plan->root.layer_count > 0) make_root(plan, pipes);
     for (size_t i = 0; i < plan->mount_count; i++)
       if (mount_one(plan, &plan->mounts[i]) < 0 && !is_needless_mask(&plan->mounts[i]))
@@ -182,7 +185,7 @@ static void reset_signals(void) {
   sigprocmask(SIG_SETMASK, &none, NULL);
 }
 
-/* One byte and a descriptor. */
+/* Sends a descriptor over a Unix socket, with one byte of data. */
 static bool hand_out(int socket, int fd) {
   union {
     struct cmsghdr header;
@@ -199,7 +202,7 @@ static bool hand_out(int socket, int fd) {
   return sendmsg(socket, &message, MSG_NOSIGNAL) == 1;
 }
 
-/* Where a program leaves editing to its terminal, a key for it takes a character away, not a byte of one. */
+/* Sets IUTF8, so that backspace in canonical mode erases a character instead of a byte. */
 static bool expect_utf8(int terminal) {
   struct termios settings;
   if (tcgetattr(terminal, &settings) < 0) return false;
@@ -207,11 +210,11 @@ static bool expect_utf8(int terminal) {
   return tcsetattr(terminal, TCSANOW, &settings) == 0;
 }
 
-/* Made in here, so that it has a name in this container's /dev/pts; the supervisor gets the other side. */
+/* Creates the pty inside the container, so that it appears in its /dev/pts, and sends the master to the supervisor. */
 static void open_terminal(const struct plan *plan, const struct init_pipes *pipes) {
   int locked = 0;
   struct winsize size = {.ws_row = plan->rows, .ws_col = plan->columns};
-  /* It belongs to whoever opens it. */
+  /* The pty is owned by the user that opens it. */
   if (plan->switch_user) setfsuid(plan->uid);
   int other = open("/dev/ptmx", O_RDWR | O_NOCTTY | O_CLOEXEC);
   if (other < 0 || ioctl(other, TIOCSPTLCK, &locked) < 0) fail(pipes->setup, STAGE_STREAMS, "/dev/ptmx");
@@ -229,13 +232,16 @@ static void open_streams(const struct plan *plan, const struct init_pipes *pipes
     open_terminal(plan, pipes);
     return;
   }
-  /* Without one, stdin stays /dev/null, as the launcher opened it. */
+  /* Without a pipe, stdin remains the launcher's /dev/null. */
   if (pipes->stdin_end >= 0) dup2(pipes->stdin_end, STDIN_FILENO);
   dup2(pipes->stdout_end, STDOUT_FILENO);
   dup2(pipes->stderr_end, STDERR_FILENO);
 }
 
-/* As root still: directories above the sandbox need not be open to the task's user, who may have changed those below the top. */
+/*
+ * Enters the working directory while still root, because the task's user may lack access to its ancestors. Paths below
+ * `top` are untrusted.
+ */
 static int enter_directory(const struct plan *plan, bool has_own_root) {
   if (has_own_root) return root_chdir(plan);
   if (strcmp(plan->cwd, plan->top) == 0) return chdir(plan->cwd);
@@ -250,12 +256,12 @@ static _Noreturn void run_task(const struct plan *plan, const struct init_pipes 
   if (privileges_limit(plan, pipes->has_own_root) < 0) fail(pipes->setup, STAGE_PRIVILEGES, "capabilities");
   become_user(plan, pipes->setup);
   if (privileges_take(plan) < 0) fail(pipes->setup, STAGE_PRIVILEGES, "capabilities");
-  /* A change of user has cleared it. */
+  /* Changing the user clears PDEATHSIG. */
   if (plan->process_mode == PROCESS_PID_1) prctl(PR_SET_PDEATHSIG, SIGKILL);
   char byte;
   if (read(pipes->go, &byte, 1) != 1) _exit(1);
   reset_signals();
-  /* Everything is opened close-on-exec; this is the second lock on the door. */
+  /* Defense in depth: all descriptors should already be close-on-exec. */
   syscall(SYS_close_range, 3u, ~0u, CLOSE_RANGE_CLOEXEC);
   environ = plan->envp;
   const char *program = plan->program != NULL ? plan->program : plan->argv[0];
@@ -285,7 +291,10 @@ static void reap(struct watch *watch) {
   }
 }
 
-/* Only the agent is meant: inside a pid namespace whoever is outside has pid 0, else it is nobody's descendant of ours. */
+/*
+ * Whether a signal came from outside the container: from pid 0 in a pid namespace, otherwise from a process that is not
+ * a descendant.
+ */
 static bool is_from_outside(const struct signalfd_siginfo *info) {
   if (info->ssi_code != SI_USER) return false;
   if (getpid() == 1) return info->ssi_pid == 0;
@@ -318,14 +327,14 @@ static bool take_signals(struct watch *watch, int signals) {
 }
 
 /*
- * The end of the task is the end of the container, unless the agent has asked for it by SIGTERM: then whoever still
- * cleans up may do so, until the agent's patience ends. The task's own end is reported at once, as init may be killed.
+ * Init's main loop. It exits with the task, except that after a stop signal the other processes may finish until the
+ * agent kills them. The task's exit is reported immediately, because init may be killed.
  */
 static _Noreturn void serve_task(const struct plan *plan, pid_t task, int signals, int report_pipe) {
   struct watch watch = {.plan = plan, .task = task};
   for (bool told = false;;) {
     reap(&watch);
-    /* After it: the SIGTERM that the task died of is here by now. */
+    /* Read signals after reaping, so that a SIGTERM that killed the task has been seen. */
     bool any = take_signals(&watch, signals);
     bool over = watch.task_ended && (watch.nobody_left || !watch.terminating);
     if (over || (watch.task_ended && !told)) {
@@ -339,7 +348,10 @@ static _Noreturn void serve_task(const struct plan *plan, pid_t task, int signal
   }
 }
 
-/* Root in the container is nobody outside. To the kernel that is another user, who could be looked into, and would outlive its parent. */
+/*
+ * Becomes the container's root, which is unprivileged on the host. The change of user resets the dumpable flag and
+ * PDEATHSIG, so both are set again.
+ */
 static void become_nobody(struct init_pipes *pipes) {
   if (users_enter(pipes->users) < 0) fail(pipes->setup, STAGE_USER_MAP, "");
   prctl(PR_SET_DUMPABLE, 0);
@@ -406,14 +418,14 @@ static uint64_t find_other_namespaces(pid_t pid, int setup) {
 
 _Noreturn void init_join(const struct plan *plan, struct init_pipes *pipes, int born) {
   int target = (int)syscall(SYS_pidfd_open, plan->join, 0);
-  /* Asked after it is held: the number may have gone to another process. */
+  /* Check the start time after opening the pidfd, because the pid may have been reused. */
   if (target >= 0 && start_ticks_of(plan->join) != plan->join_ticks) errno = ESRCH, target = -1;
   if (target < 0) fail(pipes->setup, STAGE_JOIN, "");
   uint64_t flags = find_other_namespaces(plan->join, pipes->setup);
   struct stat before, now;
   bool seen = stat("/", &before) == 0;
   pipes->has_own_users = (flags & CLONE_NEWUSER) && geteuid() == 0;
-  /* Those that are in there already could look into us. */
+  /* Prevent processes in the container from tracing this one. */
   prctl(PR_SET_DUMPABLE, 0);
   if (flags != 0 && setns(target, (int)flags) < 0) fail(pipes->setup, STAGE_JOIN, "");
   seen = seen && stat("/", &now) == 0;

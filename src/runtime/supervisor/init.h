@@ -8,29 +8,29 @@
 
 #include "plan.h"
 
-/* One write(2) of this into the setup pipe tells why nothing ran; its end without one tells that the program runs. */
+/* A launch failure, sent on the setup pipe in one write(2). EOF without one means that the program is running. */
 struct failure {
   uint32_t stage, error;
   char detail[248];
 };
 
 /*
- * One write(2) of this into the report pipe tells how the task's process ended, a second one when the container has
- * outlived it. The last one counts.
+ * The task's exit, sent on the report pipe in one write(2). If the container outlives the task, a second report
+ * replaces the first.
  */
 struct report {
   int wait_status;
-  int64_t finished_ms; /* when nothing of the container was left, as far as init got */
+  int64_t finished_ms; /* when init last saw the container finish */
   struct rusage usage;
 };
 
-/* What belongs inside the container: ends of pipes, and what it is to be made of. */
+/* The descriptors passed to init: pipe ends, mounts and the user namespace. */
 struct init_pipes {
   int setup, report, go, map_ready, stdout_end, stderr_end;
-  int stdin_end; /* -1: the program reads nothing */
-  int terminal;  /* a socket that takes the side of a terminal that is ours; -1: the program has none */
-  int root, sys; /* from root_open and root_open_sys; -1: there is none, or init makes it */
-  int users;     /* from users_open: entered once all is made; -1: there is none, or it is done otherwise */
+  int stdin_end; /* -1 if the program has no input */
+  int terminal;  /* socket for sending the pty master; -1 without a terminal */
+  int root, sys; /* from root_open and root_open_sys; -1 if absent or created by init */
+  int users;     /* from users_open, entered after setup; -1 if absent or already entered */
   bool has_own_root, has_own_users;
 };
 
@@ -38,8 +38,8 @@ struct init_pipes {
 _Noreturn void init_run(const struct plan *plan, struct init_pipes *pipes);
 
 /*
- * Never returns either. Makes the process for init_run inside the namespaces of another container, as a child of our parent,
- * and writes its pid into `born`: who enters a pid namespace is not in it, only its children are.
+ * Enters another container's namespaces, starts `init_run` there as a child of the supervisor, and writes its pid to
+ * `born`. The extra process is needed because setns(2) on a pid namespace only affects children. Never returns.
  */
 _Noreturn void init_join(const struct plan *plan, struct init_pipes *pipes, int born);
 

@@ -1,7 +1,7 @@
 /*
- * Tells on which TCP ports somebody waits for connections in our network namespace, and in which cgroup that socket was made: the kernel has one list
- * of all, so no process has to be looked at. Each line on standard input is answered on standard output by a line: errno, 0 if done, and for each
- * socket PORT:CGROUP, the cgroup as its directory's inode.
+ * Lists the listening TCP sockets of this network namespace and their cgroups with sock_diag, without scanning
+ * processes. Each line on stdin gets a line on stdout: the errno (0 on success), then PORT:CGROUP for each socket,
+ * where CGROUP is the directory's inode.
  */
 #define _GNU_SOURCE
 #include "listeners.h"
@@ -23,9 +23,9 @@
 
 #include "files.h"
 
-/* A message of the kernel is never longer. */
+/* Maximum size of a netlink message from the kernel. */
 #define MESSAGE_BYTES 32768
-/* Of the kernel since 5.7; older headers lack it. */
+/* INET_DIAG_CGROUP_ID of Linux 5.7, which older headers lack. */
 #define CGROUP_ATTRIBUTE 21
 
 typedef void (*on_socket)(void *context, uint16_t port, uint64_t cgroup);

@@ -1,9 +1,12 @@
-/* Who waits for TCP connections (listeners.c). */
+/* Lists listening TCP sockets (listeners.c). */
 #ifndef MESOCTL_LISTENERS_H
 #define MESOCTL_LISTENERS_H
 
 int serve_listeners(void);
-/* Opens a port, so to be called in a network namespace of its own. -1 with errno where the kernel does not say in which cgroup a socket was made. */
+/*
+ * Returns -1 with errno if the kernel does not report a socket's cgroup. It opens a port, so call it in a private
+ * network namespace.
+ */
 int listeners_probe(void);
 
 #endif

@@ -112,7 +112,7 @@ int log_open(struct log_pump *log) {
   return 0;
 }
 
-/* An empty file beside the logs says that older output is gone: who begins to read late could not tell. */
+/* Creates an empty marker file, from which late readers learn that older output was discarded. */
 static void mark_loss(const struct log_pump *log) {
   char mark[NAME_BYTES];
   snprintf(mark, sizeof mark, "%s.truncated", log->name);
@@ -138,9 +138,9 @@ static void rename_old(const struct log_pump *log) {
   }
 }
 
-/* By rename, so that whoever follows the open file reads it to its end. */
+/* Rotates by renaming, so that a reader with the file open can finish it. */
 static void rotate(struct log_pump *log) {
-  /* The size on disk counts, because the task may also write to the file directly. */
+  /* Use the size on disk, because the task may also write to the file directly. */
   struct stat full = {.st_size = (off_t)log->size};
   (void)fstat(log->file, &full);
   uint64_t next = log->start + (uint64_t)full.st_size;

@@ -7,26 +7,29 @@
 #include <sys/types.h>
 
 struct log_pump {
-  const char *name; /* "stdout" */
-  int pipe;         /* read end, not blocking; -1 at its end */
+  const char *name; /* "stdout" or "stderr" */
+  int pipe;         /* nonblocking read end; -1 after EOF */
   int sandbox;      /* directory descriptor, not owned */
   int file;
   int cursor;       /* the cursor file of an attached client; -1 if there is none */
   uint64_t size, max_bytes;
   uint64_t start;     /* offset of the live file's first byte in the whole output */
   uint32_t old_files; /* name.1 (newest) to name.N */
-  bool give_away;     /* the files belong to uid:gid */
+  bool give_away;     /* whether to chown the files to uid:gid */
   uid_t uid;
   gid_t gid;
 };
 
 /* Opens the file; -1 with errno. */
 int log_open(struct log_pump *log);
-/* Adds to the file, which begins anew when it is full. */
+/* Appends to the log and rotates it when it is full. */
 void log_append(struct log_pump *log, const char *chunk, size_t length);
 /* Whether the file is full and an attached client has yet to read what a rotation would delete. The caller then stops reading the task's output. */
 bool log_is_blocked(const struct log_pump *log);
-/* Moves one chunk. Returns its size; 0: the pipe has ended and is closed; -1: nothing there now. */
+/*
+ * Copies one chunk from the pipe to the log. Returns its size, 0 at EOF (the pipe is then closed), or -1 if no data is
+ * ready.
+ */
 ssize_t log_pump(struct log_pump *log);
 
 #endif

@@ -1,12 +1,12 @@
-/* The machine's mounts, of which every mount namespace begins with a copy. */
+/* Handles the host mounts that a new mount namespace inherits. */
 #ifndef MESOCTL_MOUNTS_H
 #define MESOCTL_MOUNTS_H
 
 #include "plan.h"
 
 /*
- * In a new mount namespace: nothing mounted here appears outside. What the machine unmounts goes here as well, or a disk would be in use for as long
- * as anybody lives who began while it was mounted; of `plan->unmounts` nothing stays. -1 with errno.
+ * Makes the new mount namespace a slave of the host's and detaches `plan->unmounts`. Mounts do not propagate out, but
+ * host unmounts propagate in, so that containers do not keep disks busy. Returns -1 with errno on failure.
  */
 int mounts_begin(const struct plan *plan);
 

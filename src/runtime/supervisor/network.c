@@ -1,7 +1,8 @@
 /*
- * A container in a network namespace of its own.
+ * Enters a container's network namespace.
  *
- * Not with <sys/mount.h>: older C libraries lack half of this, newer ones clash with the header of the kernel.
+ * Do not include <sys/mount.h>: older C libraries lack the new mount API, and newer ones conflict with the kernel
+ * header.
  */
 #define _GNU_SOURCE
 #include "network.h"
@@ -32,7 +33,7 @@ int network_enter_rootless(pid_t init) {
   return result;
 }
 
-/* What systems mount in /sys. */
+/* Common mount points below /sys. */
 static const char *const places[] = {"/sys/fs/cgroup",          "/sys/fs/bpf",         "/sys/fs/pstore",
                                      "/sys/fs/fuse/connections", "/sys/kernel/config",  "/sys/kernel/debug",
                                      "/sys/kernel/security",     "/sys/kernel/tracing", "/sys/firmware/efi/efivars"};

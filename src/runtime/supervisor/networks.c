@@ -1,9 +1,9 @@
 /*
- * Keeps network namespaces as files: each is mounted over one in a directory, and so lives without a process. A request on standard input is a
- * line, "+NAME" to make one or "-NAME" to remove it; each is answered on standard output by its errno in decimal and a newline, 0 if done.
+ * Keeps network namespaces alive without a process by bind-mounting them on files. A request on stdin is a line:
+ * "+NAME" creates one and "-NAME" removes it. The response on stdout is a line with the decimal errno, 0 on success.
  *
- * The directory is a mount of its own, so that a container that copies the machine's mounts can let go of all of them at once. When the asker
- * goes, that goes as well, unless there are namespaces in it.
+ * The directory is its own mount, so that a container can detach all inherited namespaces at once. It is unmounted when
+ * the agent disconnects, unless it still has namespaces.
  */
 #define _GNU_SOURCE
 #include "networks.h"
@@ -23,14 +23,14 @@
 #include "files.h"
 
 #define OWN_NAMESPACE "/proc/self/ns/net"
-/* Those of containers are UUIDs. */
+/* Namespaces of containers are named by UUID. */
 #define MAX_NAME_BYTES 64
 
 static int hold_directory(const char *path) {
   /* EINVAL: it is not mounted yet. */
   if (mount(NULL, path, NULL, MS_SHARED, NULL) == 0) return 0;
   if (errno != EINVAL || mount(path, path, NULL, MS_BIND | MS_REC, NULL) < 0) return -1;
-  /* Apart from what is around it, and shared with its own copies: what is removed here is removed there. */
+  /* Start a new peer group, so that unmounts propagate to copies of this mount only. */
   return mount(NULL, path, NULL, MS_PRIVATE, NULL) < 0 ? -1 : mount(NULL, path, NULL, MS_SHARED, NULL);
 }
 
@@ -44,8 +44,8 @@ static int raise_loopback(void) {
 }
 
 /*
- * Low ports and pings are not for everybody on a machine that many share; here only the container is, whoever its programs run as. Where settings of
- * the kernel cannot be written, it has those of the machine.
+ * Allows low ports and ping for all users, because only the container uses this namespace. If the sysctls are
+ * read-only, the defaults remain.
  */
 static void open_to_all_users(void) {
   write_file_at(AT_FDCWD, "/proc/sys/net/ipv4/ip_unprivileged_port_start", "0");
@@ -53,7 +53,7 @@ static void open_to_all_users(void) {
 }
 
 static int make(const char *path, int machine) {
-  /* One of before a reboot; EBUSY: there is such a namespace. */
+  /* Remove a file left from before a reboot. EBUSY means that the namespace exists. */
   if (unlink(path) < 0 && errno != ENOENT) return errno;
   int file = open(path, O_RDONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0444);
   if (file < 0) return errno;
@@ -63,7 +63,7 @@ static int make(const char *path, int machine) {
     error = errno;
   else
     open_to_all_users();
-  /* To stay would be to keep it for ever. */
+  /* Staying in the new namespace would keep it alive forever. */
   if (setns(machine, CLONE_NEWNET) < 0) _exit(1);
   if (error != 0) unlink(path);
   return error;
@@ -87,7 +87,7 @@ int serve_networks(const char *directory) {
   char request[MAX_NAME_BYTES + 2];
   int machine = open(OWN_NAMESPACE, O_RDONLY | O_CLOEXEC);
   if (machine < 0) return 2;
-  /* Meant for the agent, by its terminal or its service: it may have something left to remove, and we go with it. */
+  /* These signals are meant for the agent, which may still need to remove namespaces. This process exits with it. */
   signal(SIGTERM, SIG_IGN);
   signal(SIGINT, SIG_IGN);
   signal(SIGHUP, SIG_IGN);
@@ -98,7 +98,7 @@ int serve_networks(const char *directory) {
     int error = hold_directory(directory) < 0 ? errno : carry_out(directory, request, machine);
     if (printf("%d\n", error) < 0 || fflush(stdout) != 0) break;
   }
-  /* Refused while there is anything in it. */
+  /* This fails while the directory still has namespaces. */
   umount2(directory, UMOUNT_NOFOLLOW);
   return 0;
 }

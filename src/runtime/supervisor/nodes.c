@@ -1,9 +1,11 @@
 /*
- * Makes devices and sets extended attributes for whoever unpacks a layer. A request on standard input is its fields, each ended by NUL:
- *   xattr PATH NAME HEXVALUE
- *   mknod PATH MODE MAJOR MINOR        MODE in octal, with the type
- * Each is answered on standard output by its errno in decimal and a newline, 0 if done. The last part of PATH is not followed if it is a
- * link; to where the rest leads is for the asker to see to (/proc/PID/fd/N/NAME).
+ * Creates device nodes and sets extended attributes during layer extraction. A request on stdin has NUL-terminated
+ * fields:
+ * - xattr PATH NAME HEXVALUE
+ * - mknod PATH MODE MAJOR MINOR (MODE is octal and includes the type)
+ *
+ * The response on stdout is a line with the decimal errno, 0 on success. A symbolic link at the end of PATH is not
+ * followed. The caller must secure the rest (/proc/PID/fd/N/NAME).
  */
 #define _GNU_SOURCE
 #include "nodes.h"
@@ -17,7 +19,7 @@
 #include <sys/sysmacros.h>
 #include <sys/xattr.h>
 
-/* The kernel takes no longer path or value. */
+/* The kernel's limit for attribute values, which also covers paths. */
 #define MAX_VALUE_BYTES 65536
 #define MAX_FIELD_BYTES (2 * MAX_VALUE_BYTES + 1)
 #define MAX_FIELDS 5

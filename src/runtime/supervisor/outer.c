@@ -1,4 +1,4 @@
-/* The cgroup around a container's own: made by whoever comes first, removed by whoever is last. */
+/* A task group's cgroup, created by its first container and removed by its last. */
 #define _GNU_SOURCE
 #include "outer.h"
 
@@ -10,14 +10,14 @@
 
 #include "files.h"
 
-/* How often the last one out may take it along under our hands. */
+/* Entering is retried because the last container may remove the cgroup concurrently. */
 #define ENTER_ATTEMPTS 10
 
 void outer_clear(struct outer *outer) {
   *outer = (struct outer){.memory = {.dir = -1, .events = -1}};
 }
 
-/* By whoever finds nobody in it, new or not: one who made it may have died over it. */
+/* Configures the cgroup whenever it has no children, because its creator may have died during setup. */
 static int set_up(int dir, const struct plan *plan, const char **wrong) {
   int inside = cgroup_descendants(dir);
   if (inside != 0) return inside < 0 ? -1 : 0;
@@ -40,8 +40,8 @@ static int try_to_enter(struct memory_watch *memory, const struct plan *plan, co
 }
 
 /*
- * One supervisor at a time: nobody may find a cgroup in it that is not set up yet. The lock is on the directory of all records, which no task
- * can open, and goes with its holder.
+ * Serialized across supervisors, so that none sees a child in a cgroup that is not configured yet. The flock is on the
+ * records directory, which tasks cannot open, and is released if its owner dies.
  */
 int outer_enter(struct outer *outer, const struct plan *plan, int record, const char **wrong) {
   int lock = openat(record, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -66,9 +66,9 @@ void outer_explain(const struct outer *outer, struct memory_facts *own, bool kil
   if (outer->memory.dir < 0 || own->oom > 0) return;
   struct memory_facts now = *seen;
   cgroup_read_memory(outer->memory.dir, &now);
-  /* The others live on: what they use now is not what it was at the limit. */
+  /* Use the sizes sampled at the limit, because sibling containers have kept running since. */
   if (seen->known) now.anon = seen->anon, now.file = seen->file, now.kernel = seen->kernel;
-  /* Without controllers of its own the container's kills are counted out there. */
+  /* If the container has no controllers, its kills are counted in the parent. */
   uint64_t kills = own->known ? own->oom_kill : killed ? now.oom_kill - before->oom_kill : 0;
   if (!now.known || now.oom <= before->oom || kills == 0) return;
   *own = now;

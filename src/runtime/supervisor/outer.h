@@ -1,6 +1,6 @@
 /*
- * The cgroup around a container's own. Either its container runs, or it is one without a process: that is made by the first container in it
- * and removed by the last, which needs no agent.
+ * The parent of a container's cgroup. It belongs either to a running container or to a task group. A group's cgroup is
+ * created by its first container and removed by its last, without the agent.
  */
 #ifndef MESOCTL_OUTER_H
 #define MESOCTL_OUTER_H
@@ -12,19 +12,21 @@
 
 struct outer {
   struct memory_watch memory;
-  struct memory_facts before; /* what had happened to it when this container came */
+  struct memory_facts before; /* the parent's counters when this container started */
 };
 
-/* Before anything else: there is none. */
+/* Initializes `outer` to "no parent". Call it first. */
 void outer_clear(struct outer *outer);
 /*
- * Makes plan->cgroup in it and opens that. -1 with errno; `wrong` is the file that could not be written, or NULL. `record` is the container's
- * own directory, beside those of all others.
+ * Creates and opens plan->cgroup in the parent. On failure returns -1 with errno, and `wrong` is the unwritable file or
+ * NULL. `record` is the container's record directory.
  */
 int outer_enter(struct outer *outer, const struct plan *plan, int record, const char **wrong);
-/* Puts its numbers into `own` if the container was killed because of its limit. `killed`: by SIGKILL, whoever it was. */
+/*
+ * Copies the parent's counters to `own` if the parent's limit killed the container. `killed` is true for any SIGKILL.
+ */
 void outer_explain(const struct outer *outer, struct memory_facts *own, bool killed);
-/* The last container out takes it along. */
+/* Removes a task group's cgroup if this was its last container. */
 void outer_leave(const struct plan *plan);
 
 #endif

@@ -327,7 +327,7 @@ const char *plan_parse(struct plan *plan, const uint8_t *bytes, size_t length) {
     plan->owner_uid = plan->uid;
     plan->owner_gid = plan->gid;
   }
-  /* Kept, and that is all. */
+  /* Privileges for exec processes are only stored in the record, not applied. */
   if (plan->privileges.of_guests && plan->join == 0)
     plan->privileges = (struct privileges){.bytes = plan->privileges.bytes, .size = plan->privileges.size};
   if (wrong == NULL) wrong = check_complete(plan);

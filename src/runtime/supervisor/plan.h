@@ -10,7 +10,7 @@
 struct mount_step {
   uint64_t flags;
   const char *source, *target, *type, *data;
-  const char *inside; /* the path in `source` of what is mounted, whose parts belong to tasks; NULL: all of it */
+  const char *inside; /* task-controlled subpath of `source` to mount; NULL for all of it */
 };
 
 struct cgroup_write {
@@ -26,25 +26,25 @@ struct text_step {
   const char *path, *text;
 };
 
-/* A root file system of the container's own; no layers: it has the machine's. */
+/* A container's root file system. Without layers it uses the host's. */
 struct root_plan {
   const char **layers; /* the base first */
   size_t layer_count;
-  const char *changes; /* NULL: into the one layer */
-  const char *place;   /* where it stays, and the machine is "/"; NULL: it becomes "/" */
+  const char *changes; /* writable layer; NULL writes to the single layer */
+  const char *place;   /* mount point on the host's file system; NULL makes it "/" */
   uint64_t flags;
   struct mount_step *mounts;
   size_t mount_count;
   struct text_step *links, *files;
   const char **directories;
   size_t link_count, file_count, directory_count;
-  /* Also for one that joins a container with such a root. */
+  /* These also apply when joining a container with its own root. */
   const char *cwd;
   uint64_t capabilities;
 };
 
 struct privileges {
-  const uint8_t *bytes; /* all of it, as it came; NULL: nothing is limited */
+  const uint8_t *bytes; /* the encoded field; NULL if unrestricted */
   size_t size;
   uint64_t bounding, effective; /* capabilities, a bit for each */
   bool has_bounding, has_effective, no_new, of_guests;
@@ -55,10 +55,10 @@ struct privileges {
 struct plan {
   const char *id, *record_dir, *sandbox, *cwd, *cgroup, *hostname, *uid_map, *gid_map, *boot_id;
   const char *program; /* NULL: argv[0] */
-  const char *outer;   /* NULL: the container's cgroup is in no other one's */
-  const char *network; /* a file that stands for the namespace; NULL: the agent's */
-  const char *top;     /* what lies below it belongs to tasks, the way to the sandbox included (open_through) */
-  char **argv, **envp; /* NULL at the end */
+  const char *outer;   /* the parent container's cgroup, or NULL */
+  const char *network; /* path of the network namespace; NULL for the agent's */
+  const char *top;     /* tasks control all paths below it, including the sandbox's (open_through) */
+  char **argv, **envp; /* NULL-terminated */
   size_t argc, envc;
   struct cgroup_write *cgroup_writes, *outer_writes;
   size_t cgroup_write_count, outer_write_count;
@@ -71,12 +71,12 @@ struct plan {
   uint32_t *groups;
   size_t group_count;
   uint64_t clone_flags;
-  pid_t join; /* 0: the container has namespaces of its own */
+  pid_t join; /* init of the container to join, or 0 */
   uint64_t join_ticks;
   uint32_t uid, gid;
-  uint32_t owner_uid, owner_gid; /* the same user as the machine knows it, if `gives_away` */
+  uint32_t owner_uid, owner_gid; /* host ids for chown, if `gives_away` */
   struct privileges privileges;
-  const uint8_t *devices; /* struct bpf_insn, not aligned; NULL: it can use all */
+  const uint8_t *devices; /* unaligned struct bpf_insn; NULL allows all devices */
   size_t devices_size;
   bool switch_user, gives_away, deny_setgroups, make_outer, expendable;
   bool streams, terminal, lasting; /* enum stream_flag; `lasting` also without streams */

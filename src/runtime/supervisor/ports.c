@@ -1,4 +1,4 @@
-/* A supervisor has one container, so one set of connections. */
+/* See ports.h. The state is static because a supervisor has one container. */
 #define _GNU_SOURCE
 #include "ports.h"
 
@@ -15,15 +15,15 @@
 #define CHUNK_BYTES 4096
 #define MOST_WAITING 128
 
-/* One direction. Nothing is read before all that was read has gone on. */
+/* One direction of a connection. It reads only when its buffer has been forwarded. */
 struct flow {
   uint8_t bytes[CHUNK_BYTES];
   size_t at, end;
-  bool over, told; /* whoever speaks has said all; and that was passed on */
+  bool over, told; /* EOF was read; EOF was forwarded */
 };
 
 struct link {
-  int agent, port; /* -1: none; there is no port before the agent has named it */
+  int agent, port; /* sockets, or -1; `port` is opened after the agent's request */
   bool is_connected;
   struct flow request, answer;
 };
@@ -58,7 +58,7 @@ void ports_ask(struct pollfd polls[PORT_SOURCES]) {
     int from_agent = wants_more(&link->request) ? POLLIN : 0, to_agent = has_bytes(&link->answer) ? POLLOUT : 0;
     int from_port = link->is_connected && wants_more(&link->answer) ? POLLIN : 0;
     int to_port = !link->is_connected || has_bytes(&link->request) ? POLLOUT : 0;
-    /* That the agent has gone is always told. A port that has gone would be, too, over and over while the agent takes its time. */
+    /* poll always reports a hangup. An idle port is left out, or its hangup would spin while the agent is slow. */
     polls[1 + 2 * i] = (struct pollfd){.fd = link->agent, .events = (short)(from_agent | to_agent)};
     polls[2 + 2 * i] = (struct pollfd){.fd = from_port | to_port ? link->port : -1, .events = (short)(from_port | to_port)};
   }
@@ -84,7 +84,7 @@ static void pass_on(struct flow *flow, int to) {
     ssize_t sent = send(to, flow->bytes + flow->at, flow->end - flow->at, MSG_DONTWAIT | MSG_NOSIGNAL);
     if (sent < 0 && errno == EINTR) continue;
     if (sent < 0 && errno == EAGAIN) return;
-    /* It takes nothing more, but may still have something to say. */
+    /* The peer accepts no more data, but may still send some. */
     if (sent < 0) flow->over = flow->told = true;
     flow->at = sent < 0 ? flow->end : flow->at + (size_t)sent;
   }
@@ -93,7 +93,7 @@ static void pass_on(struct flow *flow, int to) {
   flow->told = true;
 }
 
-/* Before anything that comes from the port. */
+/* Sends the errno of connect to the agent, ahead of any data. */
 static void tell_outcome(struct link *link, int error) {
   for (int i = 0; i < 4; i++) link->answer.bytes[i] = (uint8_t)((uint32_t)error >> (8 * i));
   link->answer.at = 0;
@@ -112,7 +112,7 @@ static int connect_to(int socket, bool is_six, in_port_t port) {
 
 static void begin(struct link *link) {
   struct flow *request = &link->request;
-  /* Its writer sends these bytes at once, so it is none of ours who does not. */
+  /* The agent sends the request in one write, so a short read is a protocol error. */
   if (request->end < PORT_REQUEST_BYTES) {
     end_link(link);
     return;
@@ -157,7 +157,7 @@ static void accept_agent(void) {
   link->is_connected = false;
   link->request.at = link->request.end = link->answer.at = link->answer.end = 0;
   link->request.over = link->request.told = link->answer.over = link->answer.told = false;
-  /* What it wants is here already, more often than not. */
+  /* The request has usually arrived already. */
   serve_link(link, POLLIN, 0);
 }
 

@@ -1,6 +1,6 @@
 /*
- * Capabilities get lost when a process becomes another user and, but for ambient ones, when it executes a program. So they are kept over the
- * first and raised after it. What is kept only to install the filter goes with the second.
+ * Capabilities are lost on setuid and, except for ambient ones, on exec. So they are retained across setuid and then
+ * raised as ambient. The one retained only to install the seccomp filter is dropped by exec.
  */
 #define _GNU_SOURCE
 #include "privileges.h"
@@ -42,7 +42,7 @@ static int set_capabilities(const struct capabilities *sets) {
   return (int)syscall(SYS_capset, &header, halves);
 }
 
-/* Who may gain nothing by programs may install a filter without a privilege. */
+/* With no_new_privs, installing a seccomp filter needs no capability. */
 static bool needs_privilege_to_filter(const struct plan *plan) {
   return plan->privileges.filter_size > 0 && !plan->privileges.no_new;
 }
@@ -53,10 +53,10 @@ int privileges_limit(const struct plan *plan, bool has_own_root) {
   }
   if (!plan->privileges.has_bounding && !has_own_root) return 0;
   uint64_t bounding = plan->privileges.has_bounding ? plan->privileges.bounding : plan->root.capabilities;
-  /* The kernel knows how many there are. */
+  /* PR_CAPBSET_READ fails after the kernel's last capability. */
   for (int one = 0; prctl(PR_CAPBSET_READ, one, 0, 0, 0) >= 0; one++)
     if (!(bounding & BIT(one)) && prctl(PR_CAPBSET_DROP, one, 0, 0, 0) < 0) return -1;
-  /* What could be inherited from the agent counts beside that bound. */
+  /* Clear the inheritable set, which would bypass the bounding set. */
   struct capabilities sets;
   if (get_capabilities(&sets) < 0) return -1;
   sets.inheritable = 0;
@@ -66,7 +66,7 @@ int privileges_limit(const struct plan *plan, bool has_own_root) {
 static int take_capabilities(const struct plan *plan) {
   struct capabilities sets;
   if (get_capabilities(&sets) < 0) return -1;
-  /* Without a choice root has what it has, and nobody else anything. */
+  /* By default, root keeps its capabilities and other users get none. */
   if (plan->privileges.has_effective) sets.permitted = sets.inheritable = plan->privileges.effective;
   else if (geteuid() != 0) sets.permitted = 0;
   if (needs_privilege_to_filter(plan)) sets.permitted |= BIT(CAP_SYS_ADMIN);

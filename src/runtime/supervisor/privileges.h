@@ -1,4 +1,4 @@
-/* What the programs of a container may do, whoever they run as: capabilities, gaining more of them, system calls. */
+/* Restricts a container's processes: capabilities, no_new_privs and seccomp. */
 #ifndef MESOCTL_PRIVILEGES_H
 #define MESOCTL_PRIVILEGES_H
 
@@ -6,13 +6,13 @@
 
 #include "plan.h"
 
-/* By the task's process, in this order. -1 with errno. */
+/* The task's process calls these in order. Each returns -1 with errno on failure. */
 
-/* As root still. `has_own_root`: the bound of the plan's root counts where the plan says nothing else. */
+/* Reduces the bounding set while still root. With `has_own_root` it defaults to plan->root.capabilities. */
 int privileges_limit(const struct plan *plan, bool has_own_root);
-/* As the task's user. */
+/* Sets the effective capabilities and no_new_privs after switching to the task's user. */
 int privileges_take(const struct plan *plan);
-/* Last of all: the filter holds for this process as well. */
+/* Installs the seccomp filter. Call it last, because it also applies to this process. */
 int privileges_filter(const struct plan *plan);
 
 #endif

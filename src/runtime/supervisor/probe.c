@@ -1,6 +1,6 @@
 /*
- * Finds out by trying: makes each namespace in a child, mounts what it would mount, gives up what it would give up, creates a process in a cgroup.
- * Everything ends with the child. Without root every attempt is made inside a user namespace, as a launch would be.
+ * Probes kernel features by trying them in a child: namespaces, mounts, dropping privileges and cloning into a cgroup.
+ * Nothing outlives the child. Without root the probes run in a user namespace, as a launch would.
  */
 #define _GNU_SOURCE
 #include "probe.h"
@@ -50,14 +50,14 @@ static int drop_capability(void) {
   return prctl(PR_CAPBSET_DROP, CAP_WAKE_ALARM, 0, 0, 0);
 }
 
-/* One that lets all pass. */
+/* Installs a seccomp filter that allows everything. */
 static int set_filter(void) {
   struct sock_filter pass = BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW);
   struct sock_fprog program = {.len = 1, .filter = &pass};
   return (int)syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, 0, &program);
 }
 
-/* One that allows all. */
+/* Loads a device program that allows everything. */
 static int load_device_program(void) {
   const struct bpf_insn allow[] = {{.code = BPF_ALU64 | BPF_MOV | BPF_K, .imm = 1}, {.code = BPF_JMP | BPF_EXIT}};
   return devices_load(allow, sizeof allow);
@@ -67,7 +67,7 @@ static int nothing_inside(void) {
   return 0;
 }
 
-/* The errno of the attempt. */
+/* Runs one probe in a child and returns its errno. */
 static int try(const struct attempt *attempt, int cgroup) {
   int result[2], error = EPROTO;
   if (pipe2(result, O_CLOEXEC) < 0) return errno;

@@ -2,9 +2,14 @@
 #ifndef MESOCTL_PROBE_H
 #define MESOCTL_PROBE_H
 
-/* Where containers are to have their cgroups, and their files; an empty text is nowhere. */
+/*
+ * Runs the probes, with the parent cgroup and work directory of containers. An empty string skips the related probe.
+ */
 int probe(const char *cgroup_parent, const char *directory);
-/* Whether a container can have those directories with MOUNT_KEEPS_IDS; says of the first where not why, as "errno path". Returns 1 if it cannot tell. */
+/*
+ * Probes idmapped mounts (MOUNT_KEEPS_IDS) of the directories and prints "errno path" for the first failure. Returns 1
+ * if it cannot probe.
+ */
 int probe_ids(char *const directories[]);
 
 #endif

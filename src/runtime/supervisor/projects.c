@@ -1,10 +1,11 @@
 /*
- * Project quotas of xfs and ext4: files of one project, which new ones inherit of their directory, share a limit. A request on standard input has four
- * fields, each ended by NUL: what to do, the number of a project, a limit in bytes, and a path.
- *   mark ID 0 PATH        all that PATH holds belongs to the project; 0: to none
- *   limit ID BYTES PATH   on the file system of PATH; 0: none
- *   used ID 0 PATH        answers the bytes that the project has there
- * Each is answered on standard output by a line: errno, 0 if done, and the bytes.
+ * XFS and ext4 project quotas. The files of a project share a limit, and new files inherit their directory's project. A
+ * request on stdin has four NUL-terminated fields:
+ * - mark ID 0 PATH: assigns everything below PATH to the project; ID 0 clears it
+ * - limit ID BYTES PATH: sets the limit on the file system of PATH; 0 is unlimited
+ * - used ID 0 PATH: returns the project's usage on that file system
+ *
+ * The response on stdout is a line with the errno (0 on success) and the bytes.
  */
 #define _GNU_SOURCE
 #include "projects.h"
@@ -28,7 +29,7 @@
 #ifndef SYS_quotactl_fd
 #define SYS_quotactl_fd 443
 #endif
-/* <linux/quota.h> and <sys/quota.h> exclude each other. */
+/* Defined here because <linux/quota.h> and <sys/quota.h> conflict. */
 #define PROJECT_QUOTA 2
 #define QUOTA_COMMAND(command) (((command) << 8) | PROJECT_QUOTA)
 #define BLOCK_BYTES 512
@@ -57,7 +58,7 @@ static int set_project(int file, uint32_t project, bool is_directory) {
   return ioctl(file, FS_IOC_FSSETXATTR, &facts);
 }
 
-/* Goes on past errors, and keeps the first. */
+/* Assigns one file to the project. Records the first error and continues. */
 static int mark(void *context, int dir, const char *name, const struct stat *node) {
   struct marking *marking = context;
   if (!S_ISREG(node->st_mode) && !S_ISDIR(node->st_mode)) return 0;

@@ -9,7 +9,7 @@
 #define MESOCTL_PROTOCOL_H
 
 #define PROTOCOL_VERSION 13
-/* Bounds a launch plan; the kernel itself takes at most about 2 MiB of arguments and environment. */
+/* Size limit of a launch plan. The kernel accepts only about 2 MiB of arguments and environment. */
 #define MAX_FRAME_BYTES (4u << 20)
 #define FRAME_HEADER_BYTES 9
 
@@ -17,8 +17,8 @@
 enum request_type {
   REQUEST_LAUNCH = 1, /* plan */
   REQUEST_GO = 2,     /* let the task run; only after STARTING */
-  REQUEST_CANCEL = 3, /* undo a launch that has not gone */
-  REQUEST_WATCH = 4,  /* u32 pid, u64 start ticks: tell when this supervisor of an earlier launcher is gone */
+  REQUEST_CANCEL = 3, /* roll back a launch before GO */
+  REQUEST_WATCH = 4,  /* u32 pid, u64 start ticks: report the exit of an earlier launcher's supervisor */
 };
 
 /* Launcher to agent. */
@@ -62,17 +62,17 @@ enum stage {
 
 enum stream_flag {
   STREAMS_TERMINAL = 1, /* one terminal in place of three pipes */
-  STREAMS_LASTING = 2,  /* the program needs no agent, and what it writes goes into the logs as well */
+  STREAMS_LASTING = 2,  /* the program survives a disconnect, and its output is also logged */
 };
 
 enum privilege_flag {
-  PRIVILEGES_BOUNDING = 1,  /* the first number counts */
-  PRIVILEGES_EFFECTIVE = 2, /* the second one does; else root has what it can have, and others have none */
-  PRIVILEGES_NO_NEW = 4,    /* no program gives its user more than whoever starts it has */
-  PRIVILEGES_OF_GUESTS = 8, /* all this holds for those that join the container, not for its own program */
+  PRIVILEGES_BOUNDING = 1,  /* the bounding set is present */
+  PRIVILEGES_EFFECTIVE = 2, /* the effective set is present; otherwise root gets all and others none */
+  PRIVILEGES_NO_NEW = 4,    /* set no_new_privs */
+  PRIVILEGES_OF_GUESTS = 8, /* apply only to exec processes, not to the container's program */
 };
 
-/* A flag of a mount that no kernel has: the files below it have on the disk the ids that they have in the container, whatever its user namespace. */
+/* A supervisor mount flag: idmap the mount, so that ids on disk equal those in the container. */
 #define MOUNT_KEEPS_IDS (1ull << 32)
 /* Another flag of ours: if the volume is empty, it is filled from the directory of the image that it covers (populate.h). */
 #define MOUNT_POPULATES (1ull << 33)
@@ -111,30 +111,31 @@ enum plan_field {
   FIELD_PROGRAM = 20,
   FIELD_JOIN = 21,         /* u32 pid, u64 start ticks: the init of the container whose namespaces are entered */
   FIELD_STREAMS = 22,      /* u8 enum stream_flag, u16 rows, u16 columns: the agent has the standard streams (streams.h) */
-  FIELD_OUTER = 23,        /* absolute path of the cgroup around FIELD_CGROUP, whose limits hold as well (outer.h) */
-  FIELD_MAKE_OUTER = 24,   /* that one has no processes of its own: it is made by the first in it and removed by the last */
-  FIELD_OUTER_WRITE = 25,  /* repeated, as FIELD_CGROUP_WRITE, by the first */
-  FIELD_TOP = 26,          /* the directory on the way to FIELD_SANDBOX and FIELD_CWD below which tasks may change the way; default: FIELD_SANDBOX */
-  /* A root file system of the container's own (root.h). Paths in it lead where its links say, but never out of it. */
+  FIELD_OUTER = 23,        /* absolute path of the parent of FIELD_CGROUP, whose limits also apply (outer.h) */
+  FIELD_MAKE_OUTER = 24,   /* the parent is a task group's: created by its first child, removed by its last */
+  FIELD_OUTER_WRITE = 25,  /* repeated, like FIELD_CGROUP_WRITE; written to the parent by its first child */
+  FIELD_TOP = 26,          /* ancestor of FIELD_SANDBOX and FIELD_CWD below which tasks control paths; default: FIELD_SANDBOX */
+  /* The container's root file system (root.h). Symbolic links are resolved without leaving it. */
   FIELD_ROOT_LAYER = 27,   /* repeated, the base first: a directory */
-  FIELD_ROOT_CHANGES = 28, /* a directory for what is changed there; default: into the one layer */
+  FIELD_ROOT_CHANGES = 28, /* directory of the writable layer; default: write to the single layer */
   FIELD_ROOT_FLAGS = 29,   /* u64, MS_NODEV and the like */
   FIELD_ROOT_MOUNT = 30,   /* repeated, as FIELD_MOUNT, with the target in the root, made if missing; after those of FIELD_MOUNT */
-  FIELD_ROOT_LINK = 31,    /* repeated: path NUL what it says NUL */
+  FIELD_ROOT_LINK = 31,    /* repeated: path NUL target NUL */
   FIELD_ROOT_FILE = 32,    /* repeated: path NUL text NUL */
-  /* Where there is such a root, the container's own or that of the one it joins: */
+  /* These two apply if the container, or the one it joins, has its own root. */
   FIELD_ROOT_CWD = 33,          /* in place of FIELD_CWD */
-  FIELD_ROOT_CAPABILITIES = 34, /* u64, a bit for each that programs can have there; default: none */
+  FIELD_ROOT_CAPABILITIES = 34, /* u64 capability bounding set; default: empty */
   FIELD_NETWORK = 35,           /* path of a network namespace that the container is in; default: the agent's */
-  FIELD_UNMOUNT = 36,           /* repeated: a mount of the machine that the container is not to keep, with all below it */
+  FIELD_UNMOUNT = 36,           /* repeated: an inherited host mount to detach recursively */
   FIELD_ROOT_PLACE = 37,        /* a directory: the root is mounted there, for a program of the machine to use; default: it becomes "/" */
-  /* What programs may do (privileges.h), which is kept in the record for those that join the container:
-     u8 enum privilege_flag, u64 capabilities that they can have in place of FIELD_ROOT_CAPABILITIES, u64 that they do have, and a filter of
-     system calls: struct sock_filter, one after the other, or nothing */
+  /*
+   * Privilege restrictions (privileges.h), also stored in the record for exec processes: u8 enum privilege_flag, u64
+   * bounding set (overrides FIELD_ROOT_CAPABILITIES), u64 effective set, and an optional array of struct sock_filter.
+   */
   FIELD_PRIVILEGES = 38,
-  FIELD_EXPENDABLE = 39, /* when the machine runs out of memory, it is the first to go */
-  FIELD_DEVICES = 40, /* struct bpf_insn, one after the other: which devices it can use (devices.h); default: all */
-  FIELD_OWNER = 41,   /* u32 uid, u32 gid: whose its files are on the machine; default: FIELD_USER, if it switches to that */
+  FIELD_EXPENDABLE = 39, /* make the container the OOM killer's first choice */
+  FIELD_DEVICES = 40, /* array of struct bpf_insn: the device filter (devices.h); default: allow all */
+  FIELD_OWNER = 41,   /* u32 uid, u32 gid that own its files on the host; default: FIELD_USER, if switched to */
   FIELD_ROOT_DIRECTORY = 42, /* repeated: a directory in the root that is created if it is missing */
   FIELD_PROCESS = 43, /* u8 enum process_mode, u8 the signal that asks the container to stop; default: PROCESS_DEFAULT, SIGTERM */
 };

@@ -1,4 +1,4 @@
-/* One process for each such container: as it lives in that network, nothing has to be said about it for each connection. */
+/* See reach.h. One process per container stays in its network namespace, so connections need not name it. */
 #define _GNU_SOURCE
 #include "reach.h"
 
@@ -16,7 +16,7 @@
 
 #define MAX_CGROUP_BYTES 16384
 
-/* By its directory in /proc, which never leads to another process that got the same number. */
+/* Enters the process's network through its open /proc directory, which is safe against pid reuse. */
 static int enter_network(const char *pid, const char *container) {
   static char cgroups[MAX_CGROUP_BYTES];
   char path[64];
@@ -36,7 +36,7 @@ static int enter_network(const char *pid, const char *container) {
 static int listen_in(const char *directory) {
   int record = open(directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
   if (record < 0) return -1;
-  /* Of an earlier agent. */
+  /* Remove a previous agent's socket. */
   unlinkat(record, PORTS_SOCKET, 0);
   int result = ports_listen(record);
   close_quietly(record);
@@ -47,7 +47,7 @@ int serve_reach(const char *pid, const char *container, const char *directory) {
   struct pollfd polls[1 + PORT_SOURCES] = {{.fd = STDIN_FILENO, .events = POLLIN}};
   int error = enter_network(pid, container) < 0 || listen_in(directory) < 0 ? errno : 0;
   if (printf("%d\n", error) < 0 || fflush(stdout) != 0 || error != 0) return 1;
-  /* Meant for the agent, by its terminal: it goes when it has no use for us any more, and we go with it. */
+  /* A terminal's SIGINT is meant for the agent. This process exits when the agent closes stdin. */
   signal(SIGINT, SIG_IGN);
   while (polls[0].revents == 0) {
     ports_ask(polls + 1);

@@ -18,8 +18,8 @@ struct container_record {
 };
 
 struct status_record {
-  bool launched;      /* false: the launch was given up before the program ran */
-  int wait_status;    /* raw, of the task's process */
+  bool launched;      /* false if the launch was aborted before the program ran */
+  int wait_status;    /* raw wait(2) status of the task */
   int64_t started_ms, finished_ms, cpu_us;
   long max_rss_kb;
   struct memory_facts memory;
@@ -29,7 +29,7 @@ struct status_record {
 /* Makes the directory, 0700, and opens it; -1 with errno. */
 int record_create(const char *path);
 int record_write_container(int dir, const struct container_record *record);
-/* What programs of the container may do, as the plan said it, for whoever joins it while it runs. */
+/* Stores the container's privilege restrictions for later exec processes. */
 int record_write_privileges(int dir, const struct privileges *privileges);
 /* Durable when it returns 0: written, fsynced, renamed, directory fsynced. */
 int record_write_status(int dir, const struct status_record *record);

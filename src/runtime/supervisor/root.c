@@ -1,8 +1,9 @@
 /*
- * A root file system of a container's own. Nobody knows what an image holds: every path in it is resolved with the image as "/", whatever its
- * links say, and what is missing is made there. Mounts are made by open descriptors, so nothing can change the way to them.
+ * Assembles a container's root file system. The image is untrusted: every path is resolved with the image as "/", and
+ * missing ones are created there. Mounts use open descriptors, so their paths cannot be swapped.
  *
- * Not with <sys/mount.h>: older C libraries lack half of this, newer ones clash with the header of the kernel.
+ * Do not include <sys/mount.h>: older C libraries lack the new mount API, and newer ones conflict with the kernel
+ * header.
  */
 #define _GNU_SOURCE
 #include "root.h"
@@ -29,13 +30,13 @@
 #include "populate.h"
 #include "protocol.h"
 
-/* Of a path in a root, while others mount and rename. */
+/* Maximum attempts to resolve a path during concurrent mounts and renames. */
 #define MAX_WALKS 10000
-/* The agent copies the files of images that have more. */
+/* Maximum overlay layers. The agent copies images that have more. */
 #define MOST_LAYERS 200
-/* Each is named by a descriptor of at most three digits. */
+/* Size of the lowerdir list, which names each layer by a descriptor of at most three digits. */
 #define LIST_BYTES (4 * MOST_LAYERS)
-/* An option has 255 bytes. */
+/* The number of layers that fit in a 255-byte fsconfig option. */
 #define MOST_NAMED_LAYERS 64
 /* MNT_DETACH */
 #define DETACH 2
@@ -56,15 +57,15 @@ struct overlay {
 };
 
 /*
- * Directories are named by their descriptors, relative to where those are: an option has no room for paths, and the container could read them.
- * What else is said: nothing is kept longer than the container, so nothing need reach the disk; and whoever made a layer cannot show other files
- * of the disk by it.
+ * Overlay options. Directories are named by descriptor, relative to /proc/self/fd, because paths would not fit and the
+ * container could read them. `volatile` skips syncs, as nothing outlives the container. The others stop a crafted layer
+ * from exposing other files on the disk.
  */
 static const char *const overlay_options[][2] = {{"volatile", NULL}, {"index", "off"}, {"metacopy", "off"},
                                                  {"redirect_dir", "nofollow"}, {"userxattr", NULL}};
 
 static size_t option_count(const struct overlay *overlay) {
-  /* The last one is for those who are not root. */
+  /* The last option is only for rootless agents. */
   return sizeof overlay_options / sizeof *overlay_options - !overlay->is_rootless;
 }
 
@@ -82,7 +83,7 @@ static int make_overlay(const struct overlay *overlay, struct complaint wrong) {
     mount = (int)syscall(SYS_fsmount, fs, FSMOUNT_CLOEXEC, overlay->flags & OWN_FLAGS);
   } else {
     int error = errno;
-    /* Before 6.5 the kernel says it in its log only. */
+    /* Read the kernel's error message. Before Linux 6.5 it only appears in the kernel log. */
     ssize_t got = read(fs, wrong.text, wrong.size - 1);
     if (got > 0) wrong.text[got] = '\0';
     errno = error;
@@ -91,7 +92,7 @@ static int make_overlay(const struct overlay *overlay, struct complaint wrong) {
   return mount;
 }
 
-/* The old call takes a page of options, but mounts at a place. */
+/* Mounts many layers with mount(2), which accepts a page of options but needs a mount point. */
 static int make_wide_overlay(const struct overlay *overlay, const char *place) {
   char data[LIST_BYTES + 256];
   int length = snprintf(data, sizeof data, "lowerdir=%s,upperdir=%s,workdir=%s", overlay->layers, overlay->upper, overlay->work);
@@ -107,8 +108,8 @@ static int make_wide_overlay(const struct overlay *overlay, const char *place) {
 }
 
 /*
- * A directory for an overlay. With owners of its own it is a mount, which the kernel takes only where it is mounted: at the container's record, one
- * over the other.
+ * Opens a directory of the overlay, idmapped if `users` is set. Overlayfs rejects detached mounts, so idmapped ones are
+ * stacked on the container's record directory.
  */
 static int open_part(const struct plan *plan, const char *path, int users, struct complaint wrong) {
   int part = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -127,13 +128,13 @@ static int open_part(const struct plan *plan, const char *path, int users, struc
   return -1;
 }
 
-/* What is missing in there is made. */
+/* Opens the writable layer and creates its upper and work directories. */
 static int open_changes(const struct plan *plan, int users, struct complaint wrong) {
   int changes = open_part(plan, plan->root.changes, users, wrong);
   if (changes < 0) return -1;
   mkdirat(changes, "upper", 0755);
   mkdirat(changes, "work", 0700);
-  /* Left by a launch that was undone: the kernel would fear for what is not on the disk yet. */
+  /* An aborted launch leaves this marker, with which the kernel refuses to mount again. */
   unlinkat(changes, "work/work/incompat/volatile/dirty", 0);
   unlinkat(changes, "work/work/incompat/volatile", AT_REMOVEDIR);
   return changes;
@@ -171,7 +172,7 @@ static int open_overlay(const struct plan *plan, int users, struct complaint wro
   return mount;
 }
 
-/* By a process that has a mount namespace, and nothing else, of its own, and ends at once. What it opens is ours as well. */
+/* Creates the overlay in a short-lived child that has its own mount namespace but shares the descriptor table. */
 static int open_overlay_apart(const struct plan *plan, int users, struct complaint wrong) {
   int result = open("/", O_PATH | O_CLOEXEC);
   struct clone_args args = {.flags = CLONE_FILES, .exit_signal = SIGCHLD};
@@ -218,7 +219,7 @@ int root_open_sys(bool locked) {
   return mount;
 }
 
-/* The kernel gives up on ".." in a link whenever anything on the machine is mounted or renamed meanwhile, and leaves it to us to ask again. */
+/* Opens a path inside `root`. Retries on EAGAIN, which ".." causes during any concurrent mount or rename. */
 static int resolve_in(int root, const char *path, uint64_t resolve) {
   struct open_how how = {.flags = O_PATH | O_CLOEXEC, .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS | resolve};
   for (int attempt = 1;; attempt++) {
@@ -241,7 +242,7 @@ static int make_entry(int dir, const char *name, bool is_directory, enum danglin
   return made < 0 ? -1 : openat(dir, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
 }
 
-/* What lies at an absolute path, made with all above it where it is missing. */
+/* Opens an absolute path in `root`, creating it and its parents if needed. */
 static int make_path(int root, const char *path, bool is_directory, enum dangling_links links) {
   char way[PATH_MAX];
   int found = find_in(root, path);
@@ -265,13 +266,13 @@ static int make_path(int root, const char *path, bool is_directory, enum danglin
   return -1;
 }
 
-/* For use before the volumes are mounted. */
+/* Creates a mount point in the image. Call it only before the volumes are mounted. */
 static int make_place(int root, const char *path, bool is_directory) {
   return make_path(root, path, is_directory, REPLACE_LINKS);
 }
 
 static int bind_in(const struct plan *plan, int root, const struct mount_step *step, bool may_make) {
-  /* Without a source it is what lies there, so that it can have other flags. */
+  /* Without a source, bind the target onto itself to change its flags. */
   int source = step->source[0] == '\0' ? find_in(root, step->target) : bind_source(plan, step);
   int tree = source < 0 ? -1 : bind_clone(source, step->flags);
   struct stat facts;
@@ -297,7 +298,7 @@ static int mount_in(const struct plan *plan, int root, const struct mount_step *
   return result;
 }
 
-/* In place of what the image has there. */
+/* Creates a file or symbolic link, replacing the image's. */
 static int put(int root, const struct text_step *step, bool is_link) {
   char way[PATH_MAX];
   const char *name = strrchr(step->path, '/') + 1;
@@ -358,7 +359,10 @@ static int prepare_volumes(const struct plan *plan, int root, const char **wrong
   return 0;
 }
 
-/* Volumes come last, and their places before the first of them: a link in the image must not have us make anything in there. */
+/*
+ * Mounts either the volumes or everything else. Volumes come last, after all their mount points exist, so that a link
+ * in the image cannot create files in a volume.
+ */
 static int mount_all(const struct plan *plan, int root, bool volumes, const char **wrong) {
   const struct root_plan *own = &plan->root;
   for (size_t i = 0; volumes && i < own->mount_count; i++) {
@@ -398,7 +402,7 @@ static int attach_in(int root, int tree, const char *path) {
 }
 
 int root_furnish(const struct plan *plan, int root, int sys, const char **wrong) {
-  /* Any directory of ours will do: who looks for it here finds the container, and everybody else what was there. */
+  /* Any agent directory works as the mount point, because the mount is only visible in this namespace. */
   *wrong = plan->root.place != NULL ? plan->root.place : plan->record_dir;
   int place = open(*wrong, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
   int attached = place < 0 ? -1 : bind_attach(root, place);
@@ -422,7 +426,7 @@ int root_enter(const struct plan *plan, int root, const char **wrong) {
   if (plan->root.place != NULL) return 0;
   *wrong = "/";
   if (fchdir(root) < 0 || syscall(SYS_pivot_root, ".", ".") < 0) return -1;
-  /* The machine now lies over the new root; without it nothing of it is left. */
+  /* pivot_root has stacked the host's root on the new one. Detach it. */
   return syscall(SYS_umount2, ".", DETACH) < 0 ? -1 : chdir("/");
 }
 

@@ -1,6 +1,6 @@
 /*
- * A root file system of a container's own. It is put together as a mount that hangs nowhere, so that nothing is mounted outside containers and
- * a crash leaves none; then filled in the container's mount namespace, and made its root.
+ * A container's root file system. It is created as a detached mount, so nothing is mounted on the host or leaked by a
+ * crash. It is then populated in the container's mount namespace and made its root.
  */
 #ifndef MESOCTL_ROOT_H
 #define MESOCTL_ROOT_H
@@ -10,21 +10,21 @@
 #include "plan.h"
 
 /*
- * Returns the mount, or -1 with errno; `wrong` gets what the kernel or we have to say. `users`: the user namespace by which the owners of its
- * files are meant, or -1; then we must have a mount namespace for the container. For root by the supervisor: what a layer says of the files
- * that it hides counts only for a mount of the machine's root, not for that of a user namespace.
+ * Returns the detached root mount, or -1 with errno and a message in `wrong`. `users` is the user namespace for
+ * idmapping, which requires the container's mount namespace, or -1. A root agent calls this with host privileges,
+ * because a layer's markers for hidden files are ignored in mounts made from a user namespace.
  */
 int root_open(const struct plan *plan, int users, char *wrong, size_t size);
-/* The same for its /sys, which a user namespace cannot mount; `locked`: nobody can write there, else who can in the machine's. */
+/* Returns a detached sysfs, which a user namespace cannot mount. It is read-only if `locked` or if the host's is. */
 int root_open_sys(bool locked);
 /*
- * In the container's mount namespace, where the machine is still seen: `root` gets what belongs in it, but for volumes. `sys` -1: the plan says
- * what /sys is. -1 with errno; `wrong`.
+ * Adds all mounts, links and files except volumes to `root`. Call it in the container's mount namespace while the host
+ * is visible. If `sys` is -1, the plan provides /sys. Returns -1 with errno and the failed path in `wrong`.
  */
 int root_furnish(const struct plan *plan, int root, int sys, const char **wrong);
-/* It gets its volumes, which show what is to be seen of the machine by now, and becomes "/" unless it has a place. */
+/* Mounts the volumes from the masked view of the host, then pivots into `root` unless plan->root.place is set. */
 int root_enter(const struct plan *plan, int root, const char **wrong);
-/* To the working directory in such a root. */
+/* Changes to the working directory in the container's root. */
 int root_chdir(const struct plan *plan);
 
 #endif

@@ -1,7 +1,7 @@
 /*
- * The launcher. Forking from a Node process costs what its heap costs; forking from here costs about 0.1 ms, so the
- * agent sends one message per launch. It decides nothing: it relays between the agent and each supervisor, and tells
- * when a supervisor has ended (pidfds for those of an earlier launcher). Supervisors do not depend on it after "go".
+ * The launcher. Forking Node costs time in proportion to its heap, whereas forking this process takes about 0.1 ms, so
+ * the agent sends one message per launch. It only relays between the agent and the supervisors and reports their exits,
+ * using pidfds for those of an earlier launcher. Supervisors do not depend on it after "go".
  */
 #define _GNU_SOURCE
 #include "serve.h"
@@ -60,7 +60,7 @@ static void put_u32(uint8_t *at, uint32_t value) {
   for (int i = 0; i < 4; i++) at[i] = (uint8_t)(value >> (8 * i));
 }
 
-/* Blocks while the agent does not read: it is the only one served, so nothing else suffers. */
+/* Sends an event to the agent. Blocking is harmless, because the agent is the only client. */
 static void tell(enum event_type type, uint32_t token, const void *payload, size_t length) {
   uint8_t frame[FRAME_HEADER_BYTES + RELAY_BYTES];
   put_u32(frame, (uint32_t)(5 + length));
@@ -97,7 +97,7 @@ static void remove_watched(struct launcher *l, struct watched *watched) {
   struct watched **link = &l->all;
   while (*link != watched) link = &(*link)->next;
   *link = watched->next;
-  /* Not left to close: a supervisor being forked may hold a copy for a moment, and events would go on. */
+  /* close alone is not enough: a newly forked supervisor may briefly hold a copy, which keeps events coming. */
   epoll_ctl(l->epoll, EPOLL_CTL_DEL, watched->fd, NULL);
   close(watched->fd);
   free(watched);
@@ -144,7 +144,7 @@ static void watch(struct launcher *l, uint32_t token, const uint8_t *bytes, size
   pid_t pid = (pid_t)read_u32(bytes);
   uint64_t ticks = (uint64_t)read_u32(bytes + 4) | (uint64_t)read_u32(bytes + 8) << 32;
   int fd = pid > 0 ? (int)syscall(SYS_pidfd_open, pid, 0) : -1;
-  /* Compared after the open: from here on the number cannot come to mean another process. */
+  /* Check the start time after opening the pidfd, which rules out pid reuse. */
   if (fd >= 0 && start_ticks_of(pid) == ticks && add_watched(l, fd, token, true)) return;
   if (fd >= 0) close(fd);
   tell(EVENT_GONE, token, "", 0);
@@ -214,7 +214,7 @@ static void on_watched(struct launcher *l, struct watched *watched) {
   uint32_t token = watched->token;
   if (!watched->is_pidfd) {
     ssize_t got = recv(watched->fd, message, sizeof message, MSG_DONTWAIT);
-    /* It left without reading a request; what it said before is still there. */
+    /* The supervisor exited with an unread request. Its earlier events can still be read. */
     if (got < 0 && errno == ECONNRESET) got = recv(watched->fd, message, sizeof message, MSG_DONTWAIT);
     if (got < 0 && (errno == EAGAIN || errno == EINTR)) return;
     if (got > 0) {
@@ -226,7 +226,7 @@ static void on_watched(struct launcher *l, struct watched *watched) {
   tell(EVENT_GONE, token, "", 0);
 }
 
-/* One agent per directory: held as long as this process lives, never passed to a supervisor. */
+/* Locks a directory against other agents for this process's lifetime. Supervisors never inherit the lock. */
 static bool lock_directory(const char *path) {
   int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (fd < 0) return false;
@@ -257,8 +257,8 @@ static bool prepare(char *const *arguments) {
 }
 
 /*
- * Tasks share neither the agent's niceness nor its scheduling policy, for cpu or disk: one in real time could keep everybody else
- * from the cpu. Without root some of it stays.
+ * Resets niceness and CPU and I/O scheduling, so that tasks do not inherit the agent's: a real-time task could starve
+ * all others. Without root this may partly fail.
  */
 static void become_ordinary(void) {
   struct sched_param none = {0};

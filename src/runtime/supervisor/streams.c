@@ -1,4 +1,7 @@
-/* Moves bytes between a program and the agent without ever waiting for either: what one does not take is not asked of the other. */
+/*
+ * Copies data between a program and the agent without blocking. It stops reading one side while the other is not
+ * accepting data.
+ */
 #define _GNU_SOURCE
 #include "streams.h"
 
@@ -11,12 +14,14 @@
 
 #include "files.h"
 
-/* After the program's end a pipe holds at most its capacity; more comes from outside and is not ours to wait for. */
+/*
+ * Limit for draining a pipe after the program exits. Anything beyond the pipe's capacity comes from an outside writer.
+ */
 #define MAX_LEFT_BYTES (1 << 20)
 
-/* A supervisor has one container. */
+/* The buffers are static because a supervisor has one container. */
 static uint8_t incoming[STREAM_CHUNK_BYTES], outgoing[STREAM_HEADER_BYTES + STREAM_CHUNK_BYTES];
-/* A ring. */
+/* Ring buffer of terminal output written while no agent was attached. */
 static uint8_t missed[STREAM_CHUNK_BYTES];
 
 void streams_clear(struct streams *s) {
@@ -51,14 +56,14 @@ void streams_ask(const struct streams *s, struct pollfd polls[STREAM_SOURCES]) {
     polls[STREAM_FIRST_OUTPUT + i] = (struct pollfd){.fd = has_outgoing(s) ? -1 : s->outputs[i], .events = POLLIN};
 }
 
-/* A frame that was cut is over; what came of it is the program's. */
+/* Drops the agent connection and any partial frame. Input already received still goes to the program. */
 static void lose_agent(struct streams *s) {
   close_one(&s->agent);
   s->header_length = s->window_length = s->outgoing_at = s->outgoing_end = 0;
   s->expected = 0;
 }
 
-/* `length` bytes are there already. */
+/* Writes the header for the `length` payload bytes already in `outgoing`. */
 static void start_frame(struct streams *s, enum stream_event type, size_t length) {
   outgoing[0] = (uint8_t)type;
   for (int i = 0; i < 4; i++) outgoing[1 + i] = (uint8_t)(length >> (8 * i));
@@ -76,7 +81,7 @@ static void keep_missed(struct streams *s, const uint8_t *chunk, size_t length) 
   if (s->missed_length > sizeof missed) s->missed_length = sizeof missed;
 }
 
-/* Whoever attaches to a shell wants to see its prompt. */
+/* Replays buffered terminal output, so that a client that attaches to a shell sees its prompt. */
 static void show_missed(struct streams *s) {
   size_t length = s->missed_length;
   size_t start = (s->missed_end + sizeof missed - length) % sizeof missed;
@@ -88,7 +93,7 @@ static void show_missed(struct streams *s) {
   start_frame(s, STREAM_STDOUT, length);
 }
 
-/* The next agent, or the same one again, takes the place of the one before. */
+/* Accepts a connection, which replaces the previous one. */
 static void accept_agent(struct streams *s) {
   int agent = accept4(s->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
   if (agent < 0) return;
@@ -102,7 +107,7 @@ static void write_to_program(struct streams *s) {
     ssize_t written = write(s->input, incoming + s->incoming_at, s->incoming_end - s->incoming_at);
     if (written < 0 && errno == EINTR) continue;
     if (written < 0 && errno == EAGAIN) return;
-    /* It has closed its standard input: whatever comes is for nobody. */
+    /* The program has closed stdin, so further input is discarded. */
     if (written < 0) close_one(&s->input);
     else s->incoming_at += (size_t)written;
   }
@@ -115,7 +120,7 @@ static void resize(const struct streams *s) {
   if (s->terminal >= 0) ioctl(s->input, TIOCSWINSZ, &size);
 }
 
-/* Returns false when there is nothing more now. */
+/* Reads from the agent. Returns false if no data is available. */
 static bool receive(struct streams *s, uint8_t *into, size_t most, size_t *length) {
   ssize_t got = recv(s->agent, into, most, MSG_DONTWAIT);
   if (got < 0 && (errno == EAGAIN || errno == EINTR)) return false;
@@ -177,7 +182,7 @@ static void write_to_agent(struct streams *s) {
   }
 }
 
-/* Returns how much there was; 0 also at the end. */
+/* Forwards one chunk of output. Returns its size, or 0 if there is none or at EOF. */
 static size_t read_output(struct streams *s, int which) {
   uint8_t *chunk = outgoing + STREAM_HEADER_BYTES;
   if (s->outputs[which] < 0 || has_outgoing(s)) return 0;
@@ -202,7 +207,7 @@ void streams_serve(struct streams *s, const struct pollfd polls[STREAM_SOURCES])
   if (polls[STREAM_PROGRAM].revents) write_to_program(s);
   if (polls[STREAM_AGENT].revents & POLLOUT) write_to_agent(s);
   if (s->agent >= 0 && polls[STREAM_AGENT].revents & (POLLIN | POLLHUP | POLLERR)) {
-    /* It is gone, and what it still had to say cannot be taken: to wait for that would be to ask all the time. */
+    /* If the agent hangs up while input is blocked, drop the rest. Waiting would spin on POLLHUP. */
     if (has_incoming(s)) {
       if (polls[STREAM_AGENT].revents & (POLLHUP | POLLERR)) lose_agent(s);
     } else {
@@ -215,7 +220,7 @@ void streams_serve(struct streams *s, const struct pollfd polls[STREAM_SOURCES])
   if (polls[STREAM_LISTENER].revents) accept_agent(s);
 }
 
-/* Until the agent has taken the frame, or has not for too long. */
+/* Flushes the pending frame, or disconnects the agent after `patience_ms`. */
 static void hand_over(struct streams *s, int patience_ms) {
   while (has_outgoing(s)) {
     struct pollfd agent = {.fd = s->agent, .events = POLLOUT};
@@ -224,7 +229,9 @@ static void hand_over(struct streams *s, int patience_ms) {
   }
 }
 
-/* Closed with input unread, the connection would be reset, and output that the agent has not looked at yet be lost. */
+/*
+ * Closes gracefully. Closing with unread input would reset the connection and lose output that the agent has not read.
+ */
 static void say_goodbye(struct streams *s, int patience_ms) {
   struct pollfd agent = {.fd = s->agent, .events = POLLIN};
   if (s->agent < 0) return;

@@ -1,16 +1,16 @@
 /*
- * mesoctl-supervisor: starts containers and stays with each of them until it ends.
- *   mesoctl-supervisor --serve [--lock DIR]... [--join CGROUP]   the launcher, on descriptor 3 (serve.c)
- *   mesoctl-supervisor --probe CGROUP DIR                        what this machine allows (probe.c)
- *   mesoctl-supervisor --ids DIR...                              whether disks can show files with other ids (probe.c)
- *   mesoctl-supervisor --projects                                quotas of the kernel for directories (projects.c)
- *   mesoctl-supervisor --nodes                                   attributes and devices for layers of images (nodes.c)
- *   mesoctl-supervisor --networks DIR                            network namespaces of containers (networks.c)
- *   mesoctl-supervisor --disk                                    what tasks take of the disk (disk.c)
- *   mesoctl-supervisor --listeners                               who waits for TCP connections (listeners.c)
- *   mesoctl-supervisor --reach PID CONTAINER DIR                 ports of a container of somebody else's (reach.c)
- *   mesoctl-supervisor --mount PID TICKS SOURCE ...              mounts a volume in a running container (live-mount.c)
- *   mesoctl-supervisor --tied PID NICE PROGRAM ARG...            becomes a program that ends with its parent (tied.c)
+ * mesoctl-supervisor starts containers and supervises each until it terminates. Its modes are:
+ * - `--serve [--lock DIR]... [--join CGROUP]`: the launcher, on descriptor 3 (serve.c)
+ * - `--probe CGROUP DIR`: probes kernel features (probe.c)
+ * - `--ids DIR...`: probes idmapped mounts (probe.c)
+ * - `--projects`: manages project quotas (projects.c)
+ * - `--nodes`: creates extended attributes and device nodes in image layers (nodes.c)
+ * - `--networks DIR`: manages network namespaces (networks.c)
+ * - `--disk`: measures disk usage (disk.c)
+ * - `--listeners`: lists listening TCP sockets (listeners.c)
+ * - `--reach PID CONTAINER DIR`: proxies to the ports of a container without a supervisor (reach.c)
+ * - `--mount PID TICKS SOURCE ...`: mounts a volume in a running container (live-mount.c)
+ * - `--tied PID NICE PROGRAM ARG...`: executes a program that dies with its parent (tied.c)
  */
 #include <stdio.h>
 #include <string.h>

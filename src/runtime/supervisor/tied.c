@@ -1,6 +1,6 @@
 /*
- * The kernel kills the program with the thread that started it: also where that was killed itself, and where the program hangs or is stopped, so
- * that it would notice nothing. Both survive exec.
+ * With PDEATHSIG the kernel kills the program when its parent thread exits, even if the parent was killed or the
+ * program is hung or stopped. That setting and the niceness survive exec.
  */
 #include "tied.h"
 
@@ -16,7 +16,7 @@
 int become_tied(char *args[]) {
   if (args[0] == NULL || args[1] == NULL || args[2] == NULL) return 2;
   prctl(PR_SET_PDEATHSIG, SIGKILL);
-  /* It may have ended before that. */
+  /* The parent may have exited before PDEATHSIG was set. */
   if (getppid() != (pid_t)strtol(args[0], NULL, 10)) return 0;
   setpriority(PRIO_PROCESS, 0, (int)strtol(args[1], NULL, 10));
   execv(args[2], args + 2);

@@ -1,8 +1,11 @@
-/* A program that its parent cannot leave behind, however it ends. */
+/* Executes a program that cannot outlive its parent. */
 #ifndef MESOCTL_TIED_H
 #define MESOCTL_TIED_H
 
-/* `args`: pid of the parent, niceness, program, its arguments. Becomes the program; returns an exit status only where it cannot. */
+/*
+ * `args` holds the parent's pid, the niceness, the program and its arguments. Returns an exit status only if it does
+ * not exec.
+ */
 int become_tied(char *args[]);
 
 #endif

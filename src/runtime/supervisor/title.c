@@ -1,4 +1,4 @@
-/* The process title, in the memory of the arguments: tasks should not read the paths of the agent in ps. */
+/* Sets the process title by overwriting argv, which also hides the agent's paths from tasks. */
 #include "title.h"
 
 #include <stdio.h>

@@ -2,7 +2,7 @@
 #ifndef MESOCTL_TITLE_H
 #define MESOCTL_TITLE_H
 
-/* Once, with main's own arguments, which are overwritten from then on. */
+/* Call it once with main's arguments, which `title_set` overwrites. */
 void title_open(int argc, char *argv[]);
 void title_set(const char *name, const char *detail);
 

@@ -1,4 +1,7 @@
-/* See tree.h. Each level costs a descriptor, and nobody nests so deep who does not want to hide something. */
+/*
+ * See tree.h. The depth is limited because each level costs a descriptor; deeper nesting suggests an attempt to hide
+ * files.
+ */
 #define _GNU_SOURCE
 #include "tree.h"
 
@@ -18,7 +21,7 @@ struct walk {
   void *context;
 };
 
-/* Closes `dir`. */
+/* Visits the contents of `dir` recursively, and closes it. */
 static int walk_inside(const struct walk *walk, int dir, int depth) {
   DIR *list = depth < MOST_NESTED ? fdopendir(dir) : NULL;
   if (list == NULL) {
@@ -36,7 +39,7 @@ static int walk_inside(const struct walk *walk, int dir, int depth) {
     if (result != 0 || !S_ISDIR(node.st_mode)) continue;
     int inner = openat(dirfd(list), name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (inner >= 0) result = walk_inside(walk, inner, depth + 1);
-    /* It has gone, or is closed to an agent that is not root. */
+    /* Other errors are skipped: the directory was deleted, or a rootless agent cannot read it. */
     else if (errno == EMFILE || errno == ENFILE || errno == ENOMEM) result = -1;
   }
   int error = errno;

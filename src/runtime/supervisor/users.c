@@ -27,7 +27,7 @@ int users_map(const struct plan *plan, pid_t process) {
   return good ? 0 : -1;
 }
 
-/* A process that has ended keeps its namespace until somebody has waited for it, so nobody is left if we die meanwhile. */
+/* The child exits at once, and its zombie keeps the namespace until it is reaped. So a crash here leaks no process. */
 int users_open(const struct plan *plan) {
   struct clone_args args = {.flags = CLONE_NEWUSER, .exit_signal = SIGCHLD};
   pid_t pid = (pid_t)syscall(SYS_clone3, &args, sizeof args);
@@ -42,14 +42,14 @@ int users_open(const struct plan *plan) {
   return users;
 }
 
-/* The first line of a map has it. */
+/* Returns the host id of the container's root, from the first line of an id map. */
 static unsigned int root_of(const char *map) {
   unsigned int inside, outside;
   return sscanf(map, "%u %u", &inside, &outside) == 2 && inside == 0 ? outside : 0;
 }
 
 int users_give(const struct plan *plan) {
-  /* Else the rights to files would go with the name. */
+  /* Otherwise changing the fsuid would drop the file capabilities. */
   if (prctl(PR_SET_SECUREBITS, SECBIT_NO_SETUID_FIXUP, 0, 0, 0) < 0) return -1;
   setfsgid(root_of(plan->gid_map));
   setfsuid(root_of(plan->uid_map));

@@ -1,6 +1,6 @@
 /*
- * The user namespace of a container whose supervisor is root. It is made first, for the owners that files of an image have in it, and entered last:
- * until then init can reach, mount and limit whatever root can.
+ * The user namespace of a container with a root supervisor. It is created first, for the image's idmapped mounts, and
+ * entered last, so that init keeps host privileges during setup.
  */
 #ifndef MESOCTL_USERS_H
 #define MESOCTL_USERS_H
@@ -8,13 +8,13 @@
 #include "plan.h"
 
 /* All return -1 with errno on failure. */
-/* Tells the user namespace of that process who is who, by the plan's maps. */
+/* Writes the plan's uid and gid maps for the process. */
 int users_map(const struct plan *plan, pid_t process);
-/* Returns a new one, with those maps. */
+/* Creates a user namespace with the plan's maps and returns its descriptor. */
 int users_open(const struct plan *plan);
-/* What we make from now on belongs to whoever is root in there; what we may do stays. */
+/* Makes the container's root own the files created from now on, without dropping capabilities. */
 int users_give(const struct plan *plan);
-/* Makes us root in there, and nobody outside. `users` -1: we have been in it since we joined the container. */
+/* Becomes root in the namespace and unprivileged on the host. `users` is -1 if a join has already entered it. */
 int users_enter(int users);
 
 #endif
