@@ -1,4 +1,4 @@
-/** Who makes the containers of this agent: as many as --containerizers names, seen as one. */
+/** Combines the containerizers named by --containerizers behind one interface. */
 import { mkdirSync, realpathSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Logger } from '../../base/system/logger.js';
@@ -34,7 +34,10 @@ export async function createAgentContainerizer(
   return new Containerizers({ enabled: config.containerizers, mesos, others: { docker } });
 }
 
-/** Root in a container is nobody there. */
+/**
+ * Warns about ancestors of the work directory that lack o+x. Root in a user namespace is unprivileged on the host and
+ * cannot traverse them.
+ */
 function announceWay(workDir: string, logger: Logger): void {
   for (let path = realpathSync(workDir); ; path = dirname(path)) {
     if ((statSync(path).mode & 0o001) === 0)
@@ -52,7 +55,9 @@ function announceLxc(isolation: readonly string[], logger: Logger): void {
   if (lack !== undefined) logger.warn({ lack }, 'tasks that ask for a container of LXC fail on this agent');
 }
 
-/** One that does not answer now may do so when a task needs it. */
+/**
+ * Logs whether the Docker daemon is reachable. Failure is only a warning, because it may be up when a task needs it.
+ */
 async function announceEngine(engine: Engine, logger: Logger): Promise<void> {
   const { found, remedy, state } = await lookAtEngine(engine);
   if (state === 'ok') logger.info({ engine: found }, 'tasks can have containers of a Docker engine');

@@ -1,4 +1,4 @@
-/** How an agent's own end is told to whoever started it, with what to do about it. */
+/** Converts the core's exit reason into the result for the agent's caller, with suggested fixes. */
 import { MesoError } from '../../base/error.js';
 import type { AgentEnd } from './agent-handle.js';
 import type { CoreEnd } from './core/protocol.js';

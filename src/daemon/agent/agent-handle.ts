@@ -1,34 +1,37 @@
-/** A running agent as its starter sees it. */
+/** The handle that controls a running agent. */
 
-/** Why an agent ended. */
+/** The reason why an agent exited. */
 export type AgentEnd =
-  /** `stop` or the abort signal: containers keep running, a later start takes them over. */
+  /** Stopped by `stop` or the abort signal. Containers keep running and are recovered at the next start. */
   | { readonly kind: 'stopped' }
-  /** `unregister`: its tasks are killed, the master has been told; a later start is a new agent. */
+  /** Stopped by `unregister`. The master was notified and the tasks were killed. The next start is a new agent. */
   | { readonly kind: 'unregistered' }
-  /** The master ordered it (gone, machine down, refused); its tasks are killed. A person should look. */
+  /**
+   * Shut down by the master (marked gone, machine down or refused). The tasks were killed. An operator should
+   * investigate.
+   */
   | { readonly kind: 'shut-down'; readonly message: string }
-  /** The checkpoint or something else it cannot live without failed; containers keep running. */
+  /** The checkpoint or another essential component failed. Containers keep running. */
   | { readonly kind: 'failed'; readonly error: Error };
 
 export interface AgentHandle {
   readonly ip: string;
-  /** The port in use, also when 0 was asked for. */
+  /** The bound port, even if port 0 was requested. */
   readonly port: number;
   /** `http://ip:port` */
   readonly url: string;
-  /** Isolators in force, names as in --isolation. */
+  /** The active isolators, named as in --isolation. */
   readonly isolation: readonly string[];
-  /** undefined: not yet admitted by a master. */
+  /** Undefined until a master admits the agent. */
   readonly agentId: string | undefined;
-  /** Admitted, and not cut off from the master since. */
+  /** Whether the agent is registered and still connected to the master. */
   readonly isRegistered: boolean;
   /** Resolves when a master has admitted this agent; never rejects (see `ended`). */
   readonly registered: Promise<string>;
   /** Resolves once, when the agent is down and everything it held is released. Never rejects. */
   readonly ended: Promise<AgentEnd>;
-  /** What SIGTERM asks for: leaves containers running. Resolves when down. */
+  /** Stops the agent and leaves containers running, as on SIGTERM. Resolves after shutdown. */
   stop(): Promise<void>;
-  /** What SIGUSR1 asks for: kills the tasks, tells the master, forgets the agent id, then ends. */
+  /** Notifies the master, kills the tasks, discards the agent id and exits, as on SIGUSR1. */
   unregister(): Promise<void>;
 }

@@ -1,4 +1,4 @@
-/** How an agent begins in a secured cluster: with the keys of its directory, or with a join token that gets it some. */
+/** Starts an agent in a secured cluster, with the keys in its work directory or with a join token that obtains them. */
 import { messageOf } from '../../base/error.js';
 import { DEFAULT_MASTER_PORT, splitAddress } from '../../net/address.js';
 import { addressTowards } from '../../net/route.js';
@@ -15,9 +15,9 @@ const NO_WAY = 'there is no way to the masters';
 export interface AgentSecurity {
   readonly mode: Exclude<SecurityMode, 'off'>;
   readonly keys: AgentKeys;
-  /** Where the agent is to listen. */
+  /** The address to listen on. */
   readonly ip: string;
-  /** Who its masters have to be. */
+  /** How the agent verifies its masters. */
   readonly masters: Trust;
 }
 
@@ -35,7 +35,10 @@ export function securityOfAgent(config: AgentConfig): SecurityMode {
   });
 }
 
-/** undefined: the cluster is open. Waits for masters as long as it takes; rejects as `AgentKeys.open` does. `hasTasks`: it does not wait for a route to them. */
+/**
+ * Loads or obtains the agent's keys, or returns undefined in an unsecured cluster. Waits indefinitely for masters and
+ * rejects like `AgentKeys.open`. With `hasTasks`, it does not wait for a network route to them.
+ */
 export async function openAgentSecurity(
   config: AgentConfig,
   hasTasks: boolean,
@@ -58,12 +61,15 @@ export async function openAgentSecurity(
   return { mode, keys, ip, masters: { role: 'master', keys: ring } };
 }
 
-/** In an open cluster with certificates of the operator's own: whoever has one for the name that was dialled. */
+/**
+ * Returns the trust settings for an unsecured cluster with operator-supplied certificates: a master's certificate must
+ * match the dialed name.
+ */
 export function mastersBehind({ authorities, shown, takesPlain }: OwnTls): Trust | undefined {
   return shown && { authorities, plainToo: takesPlain };
 }
 
-/** By which address the first master sees this machine that there is a way to. */
+/** Returns this machine's source address toward the first master that has a route. */
 async function addressTowardsAny(masters: readonly string[]): Promise<string> {
   const addresses = masters.map((master) => splitAddress(master) ?? { host: master, port: DEFAULT_MASTER_PORT });
   return Promise.any(addresses.map(addressTowards)).catch((error: AggregateError) => {

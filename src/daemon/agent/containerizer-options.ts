@@ -1,4 +1,4 @@
-/** From the settings of an agent to what its containerizer is told. */
+/** Derives the containerizer's options from the agent configuration. */
 import { resolve as absolute, join } from 'node:path';
 import { systemClock } from '../../base/system/clock.js';
 import type { RangeList } from '../../offers/resources/resource-value.js';
@@ -15,7 +15,7 @@ interface Surroundings extends Pick<LinuxContainerizerOptions, 'events' | 'logge
   readonly offeredPorts: RangeList;
 }
 
-/** Makes the directory of records, or finds it. */
+/** Builds the options and creates the runtime directory if necessary. */
 export function containerizerOptions(
   config: AgentConfig,
   { hasRunBefore, offeredPorts, ...more }: Surroundings,
@@ -62,7 +62,7 @@ export function containerizerOptions(
     findForeignMaskedDirs: masterDirectoryFinder(config.workDir, systemClock),
     volumeCreationDirs: config.volumeCreationDirs,
     imageDirs: [absolute(config.dockerStoreDir ?? join(config.workDir, 'images')), join(config.workDir, 'provisioner')],
-    // One in the work directory is locked with that.
+    // An image store in the work directory is covered by that directory's lock.
     ownDirs: config.dockerStoreDir === undefined ? [] : [absolute(config.dockerStoreDir)],
     memoryDir: join(checkpointDirectory(config.workDir), 'containers'),
     clock: systemClock,

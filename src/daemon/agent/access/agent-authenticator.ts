@@ -1,7 +1,7 @@
 /**
- * Who sends a request to an agent. Executors are known by their token, and on a secured agent also by the container that they call from: those that
- * were written for Mesos speak plain HTTP to the address that they are given, and know nothing of tokens. Other clients need TLS there,
- * unless the agent runs with --ssl-support-downgrade or --security optional.
+ * Authenticates requests to an agent. Executors are identified by their token, and on a secured agent also by the
+ * container that they connect from, because executors written for Mesos use plain HTTP and send no token. Other clients
+ * of a secured agent need TLS, unless it runs with --ssl-support-downgrade or --security optional.
  */
 import type { Socket } from 'node:net';
 import { reject } from '../../../base/rejection.js';
@@ -15,18 +15,18 @@ import type { AskedRealm, RequestAuthenticator, TokenReader } from '../../http/c
 import type { ExecutorCallers } from './executor-callers.js';
 
 export interface AgentAuthenticatorOptions {
-  /** By what the request shows. */
+  /** Authenticates the credentials that a request presents. */
   readonly requests: Pick<RequestAuthenticator, 'authenticate'>;
   /** Whether plain HTTP from clients other than executors is accepted. undefined: the agent has no TLS. */
   readonly plain: SecurePort['plain'] | undefined;
-  /** The container alone does not count. */
+  /** If true, executors need a token; connecting from their container is not enough. */
   readonly demandsTokens: boolean;
   readonly callers: Pick<ExecutorCallers, 'accept' | 'find'>;
-  /** Until then nobody knows the containers. */
+  /** Whether recovery has finished. Containers are unknown before that. */
   hasRecovered(): boolean;
 }
 
-/** Containers are those of one's own executor. */
+/** The realms that executors may call. They need `readwrite` to manage their own nested containers. */
 const OF_EXECUTORS: ReadonlySet<AskedRealm> = new Set<AskedRealm>(['executor', 'readwrite']);
 
 const SPEAKS_TLS = new Unproven(reject('invalid', PLAIN_REFUSAL), {});
@@ -77,7 +77,10 @@ export class AgentAuthenticator implements Authenticator {
   }
 }
 
-/** Of tokens that this agent gave to executors. Comes after those who know other ones: whatever is a JWT, with a signature or without, is meant as one. */
+/**
+ * Returns a reader for this agent's executor tokens. It must be the last reader, because it claims every JWT, signed or
+ * not.
+ */
 export function executorTokenReader(key: Uint8Array): TokenReader {
   return async (token, nowMs) => {
     if (!/^eyJ[\w-]*\.[\w-]+\.[\w-]*$/.test(token)) return undefined;

@@ -1,6 +1,6 @@
 /**
- * Who may do what to a container: rules know those of tasks and executors, with all that is in them, by the user of that task or executor and by the
- * framework's principal; of those that stand by themselves they only know that they do.
+ * Authorizes container calls. ACLs match a task's or executor's container, and those nested in it, by user and
+ * framework principal. Standalone containers have separate actions without an object.
  */
 import { type Rejection, reject } from '../../../base/rejection.js';
 import { accountName } from '../../../base/system/account.js';
@@ -43,7 +43,7 @@ export function refuseDeed(asked: Asked, view: AgentView, deed: Deed, id: mesos.
   return isAllowed ? undefined : FORBIDDEN;
 }
 
-/** Whether whoever asks may know of a container. Nothing is looked up for those who may know of all. */
+/** Returns a predicate for the containers that the caller may view. It skips the lookup if the caller may view all. */
 export function sightOf(
   asked: Asked & Pick<Exchange, 'approvesAll'>,
   view: AgentView,
@@ -53,7 +53,7 @@ export function sightOf(
   return (id) => refuseDeed(asked, view, 'view', id) === undefined;
 }
 
-/** Of its streams. Nobody gets at those of one that stands by itself. */
+/** Authorizes attaching to a container's input or output. Standalone containers cannot be attached to. */
 export function refuseAttaching(
   asked: Asked,
   view: AgentView,
@@ -71,7 +71,7 @@ export interface LaunchedContainer {
   readonly userScope?: UserScope | undefined;
 }
 
-/** `what`: whether it lasts only as long as its client is there. */
+/** Authorizes a container launch. A `container_session` lasts only while its client is connected. */
 export function refuseLaunch(
   asked: Asked,
   view: AgentView,
@@ -100,12 +100,14 @@ function hostUserOf(named: string | undefined, scope: UserScope | undefined): st
   return scope === 'docker' ? 'root' : named;
 }
 
-/** Rules say nothing of executors, so one that is not root cannot make itself root, or somebody else, by way of the agent. */
+/** Prevents a non-root executor from launching a container as another user. ACLs do not cover executors. */
 function mayBecome({ caller }: Asked, own: string | undefined, wanted: string | undefined): boolean {
   return caller.claims === undefined || isRootUser(own) || wanted === own;
 }
 
-/** As masters judge tasks: some containers are as good as root, whatever their user. */
+/**
+ * Whether the caller may launch a container that has root-equivalent privileges. Masters apply the same rule to tasks.
+ */
 function mayBeRoot({ caller }: Asked, own: string | undefined): boolean {
   return caller.claims === undefined ? mayActAsRoot(caller) : isRootUser(own);
 }

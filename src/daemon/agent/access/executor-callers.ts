@@ -1,6 +1,6 @@
 /**
- * Which executor sends a request, by the container that its program runs in. So executors that were written for Mesos, and know neither TLS nor
- * tokens, run on a secured agent as they are. Found once for each connection.
+ * Identifies the executor behind a connection by the container that the peer process runs in. This lets Mesos executors
+ * without TLS or tokens run on a secured agent. The result is cached per connection.
  */
 import type { Socket } from 'node:net';
 import { plainIp } from '../../../net/ip.js';
@@ -12,10 +12,10 @@ export class ExecutorCallers {
   readonly #findView: () => AgentView | undefined;
   readonly #callers: ContainerCallers;
   readonly #known = new WeakMap<Socket, Promise<ExecutorClaims | undefined>>();
-  /** The newest connection from each address and port: two that are open have other ones. */
+  /** The newest connection per remote address and port. Two open connections never share that pair. */
   readonly #newest = new Map<string, Socket>();
 
-  /** `findView`: undefined while the agent recovers. */
+  /** `findView` returns undefined while the agent recovers. */
   constructor(findView: () => AgentView | undefined) {
     this.#findView = findView;
     this.#callers = new ContainerCallers({
@@ -24,7 +24,7 @@ export class ExecutorCallers {
     });
   }
 
-  /** To be told of each connection at once. */
+  /** Records a connection. Must be called as soon as it is accepted. */
   accept(socket: Socket): void {
     const end = endOf(socket);
     this.#newest.set(end, socket);
@@ -33,7 +33,9 @@ export class ExecutorCallers {
     });
   }
 
-  /** undefined: the connection comes from no executor's program. Not to be asked while the agent recovers. */
+  /**
+   * Resolves to the executor's claims, or undefined if the peer is not an executor. Must not be called during recovery.
+   */
   find(socket: Socket): Promise<ExecutorClaims | undefined> {
     const known = this.#known.get(socket) ?? this.#find(socket);
     this.#known.set(socket, known);

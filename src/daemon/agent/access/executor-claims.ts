@@ -1,16 +1,19 @@
-/** Whether a call is of the executor that its sender is known as. Wording as in Mesos, whose executors log it. */
+/**
+ * Checks that an executor call matches the sender's claims. The messages are those of Mesos, because executors log
+ * them.
+ */
 import { type Rejection, reject } from '../../../base/rejection.js';
 import type { Caller } from '../../../security/caller.js';
 import type * as executor from '../../../wire/gen/executor.js';
 import type { AgentView } from '../core/model/view.js';
 
-/** Ids that nobody here has are for the core to refuse. */
+/** Rejects a call whose ids differ from the caller's claims. Unknown ids are left for the core to reject. */
 export function refuseImpostor(
   { claims, principal, proof }: Caller,
   { executor_id, framework_id }: executor.Call,
   view: AgentView | undefined,
 ): Rejection | undefined {
-  // Where nobody is asked, everybody is believed.
+  // Without authentication, every caller is trusted.
   if (proof === 'none') return undefined;
   const who = claims === undefined ? principal : JSON.stringify(claims);
   const lacks = (claim: string) => reject('forbidden', `Authenticated principal '${who}' does not contain ${claim}`);

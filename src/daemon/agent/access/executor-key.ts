@@ -1,6 +1,6 @@
 /**
- * The key that this agent signs the tokens of its executors with. It has to be the same after a restart, as they keep theirs. Where operators name
- * none the agent makes one, beside its checkpoint, where no task gets at it.
+ * The key that signs executor tokens. It must survive restarts, because running executors keep their tokens. If none is
+ * configured, the agent generates one in its checkpoint directory, which tasks cannot read.
  */
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -10,7 +10,10 @@ import { writeDurably } from '../../../base/system/durable-file.js';
 
 const KEY_BYTES = 32;
 
-/** `file`: of --jwt-secret-key, all of whose bytes are the key, as in Mesos. Throws BAD_INPUT, WORK_DIR_CORRUPT or DISK. */
+/**
+ * Loads or creates the key. `file` is --jwt-secret-key, whose entire content is the key, as in Mesos. Throws BAD_INPUT,
+ * WORK_DIR_CORRUPT or DISK.
+ */
 export async function openExecutorKey(file: string | undefined, directory: string): Promise<Uint8Array> {
   if (file !== undefined) return readKey(file);
   const own = join(directory, 'executor.key');
@@ -32,7 +35,10 @@ function readKey(path: string): Uint8Array {
   return key;
 }
 
-/** Another key in place of one that cannot be read would shut out the executors that run. */
+/**
+ * Reads the generated key, if any. An unreadable key is an error, because replacing it would lock out running
+ * executors.
+ */
 function findKey(path: string): Uint8Array | undefined {
   try {
     const key = readFileSync(path);

@@ -1,6 +1,6 @@
 /**
- * Who may read which file: sandboxes by their executor, everything else that an agent shows is a log. Judged by where a file really is: a program
- * may put a link to the files of another one into its sandbox.
+ * Authorizes file reads. A sandbox is authorized by its executor; every other served file is a log. The real path is
+ * used, because a task can symlink to another task's files.
  */
 import { realpathSync } from 'node:fs';
 import type { Exchange } from '../../../http/exchange.js';
@@ -13,7 +13,10 @@ import { readSandboxOwner } from './sandbox-owner.js';
 /** The number of components in slaves/AGENT/frameworks/FRAMEWORK/executors/EXECUTOR. */
 const EXECUTOR_DEPTH = 6;
 
-/** Whether whoever asks may read what is at a path of the machine, without links in it; undefined: everything. `view` undefined: the agent recovers. */
+/**
+ * Returns a predicate for the resolved host paths that the caller may read, or undefined if it may read all. `view` is
+ * undefined during recovery.
+ */
 export function fileJudge(
   exchange: Pick<Exchange, 'approves' | 'approvesAll'>,
   { view, workDir }: { readonly view: AgentView | undefined; readonly workDir: string },
@@ -33,7 +36,7 @@ export function fileJudge(
       isSandbox && view && frameworkId
         ? objectOfSandbox(view, { frameworkId, executorId, containerId }, readRecord)
         : undefined;
-    // What is above them, or of nobody known, has something of everybody.
+    // Paths above the sandboxes, or with an unknown owner, need permission for all objects.
     return sandboxActions.every((action) => exchange.approves(action, object));
   };
 }

@@ -1,6 +1,6 @@
 /**
- * Users that no task may run as: whoever is the owner of a master's keys on this machine can read them, and with them everything in the cluster
- * is his.
+ * Protects daemon keys from tasks. No task may run as the user that owns a local master's keys, because they give
+ * control of the whole cluster.
  */
 import { existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
@@ -8,12 +8,15 @@ import type { UserIds } from '../../../runtime/users.js';
 import { securityDirectory } from '../../security/key-files.js';
 import { findLocalMasters } from '../../security/local-masters.js';
 
-/** Of the agent itself, to be hidden from tasks; none where the cluster is not secured. */
+/** Returns the agent's key directories, which are hidden from tasks. Empty in an unsecured cluster. */
 export function ownKeyDirectories(workDir: string): readonly string[] {
   return [securityDirectory(workDir)].filter((directory) => existsSync(directory));
 }
 
-/** What `user` keeps; undefined: no such thing. Tasks of the agent's own user are no worse than the agent. */
+/**
+ * Describes the master keys that the user owns, or returns undefined. The agent's own user is exempt, because its tasks
+ * gain nothing that the agent lacks.
+ */
 export async function findKeptKeys(workDir: string, { uid }: UserIds): Promise<string | undefined> {
   if (uid === process.getuid?.()) return undefined;
   for (const master of await findLocalMasters(workDir)) {

@@ -1,6 +1,6 @@
 /**
- * What rules compare where somebody wants to see or do something to a task, an executor or a container of this agent: the user that it runs as, and
- * whose framework it is of, and its own allocation role. What names no user runs as the agent's.
+ * Builds the authorization objects of tasks, executors and containers: the user, the framework principal and the
+ * allocation role. The user defaults to the agent's.
  */
 import { accountName } from '../../../base/system/account.js';
 import type { ActionObject } from '../../../security/rules/approver.js';
@@ -31,7 +31,7 @@ export function objectOfLaunch({ executor, framework, task, within }: LaunchRequ
   return { ...belongingTo(framework, role), value: command?.user || framework.user || accountName() };
 }
 
-/** One that the agent made is as its task. */
+/** Returns the executor's authorization object. A generated command executor uses that of its task. */
 export function objectOfExecutor(
   framework: mesos.FrameworkInfo,
   { container, info, tasks }: ExecutorView,
@@ -45,7 +45,10 @@ export function objectOfExecutor(
   return { ...object, rootContainer: container.id };
 }
 
-/** Of the task or executor in whose container it is, or that it is; undefined: it is in none. */
+/**
+ * Returns the authorization object of the task or executor that owns the container or an ancestor, or undefined if
+ * there is none.
+ */
 export function objectOfContainer(view: AgentView, id: mesos.ContainerID): ActionObject | undefined {
   const { value: rootContainer } = outermost(id);
   for (const framework of allFrameworks(view)) {
@@ -79,7 +82,10 @@ export interface SandboxPath {
   readonly containerId: string | undefined;
 }
 
-/** An executor id may be reused in another role, so each run is judged by itself. `readRecord` is asked about runs that the agent has forgotten. */
+/**
+ * Returns the authorization object of one executor run, because an executor id may be reused in another role.
+ * `readRecord` covers runs that are no longer in memory.
+ */
 export function objectOfSandbox(
   view: AgentView,
   { containerId, executorId, frameworkId }: SandboxPath,

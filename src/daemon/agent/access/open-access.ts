@@ -1,4 +1,6 @@
-/** Who counts at an agent, and what they may do there: by its flags, else as its cluster is secured. */
+/**
+ * Sets up the agent's authentication and authorization from its flags, with defaults from the cluster's security mode.
+ */
 import { MesoError } from '../../../base/error.js';
 import { systemClock } from '../../../base/system/clock.js';
 import type { Logger } from '../../../base/system/logger.js';
@@ -28,28 +30,28 @@ import { type FindRevoked, TicketRevocation } from './ticket-revocation.js';
 export interface AgentAccessOptions {
   readonly config: AgentAccessConfig & Pick<AgentConfig, 'workDir'>;
   readonly logger: Logger;
-  /** undefined while the agent recovers. */
+  /** Returns undefined while the agent recovers. */
   findView(): AgentView | undefined;
-  /** undefined: it does not speak TLS. */
+  /** TLS settings of the listener. Undefined without TLS. */
   readonly port?: SecurePort | undefined;
-  /** How its cluster is secured; undefined: it is not. */
+  /** The cluster's security settings. Undefined in an unsecured cluster. */
   readonly secured?:
     | { readonly mode: Exclude<SecurityMode, 'off'>; readonly tickets: TokenReader; readonly findRevoked: FindRevoked }
     | undefined;
 }
 
 export interface AgentAccess {
-  /** As it is opened: it takes plain requests, and `authenticator` refuses those of others than executors. */
+  /** TLS settings to listen with. The port accepts plain HTTP, which `authenticator` may restrict to executors. */
   readonly port?: SecurePort | undefined;
-  /** undefined: nobody is asked anything. */
+  /** Undefined if requests are not authenticated. */
   readonly authenticator?: Authenticator | undefined;
-  /** undefined: everybody may do everything. */
+  /** Undefined if all actions are allowed. */
   readonly approver?: Approver | undefined;
-  /** Signs tokens of executors; undefined: they get none. */
+  /** Signs executor tokens. Undefined if none are issued. */
   readonly executorKey?: Uint8Array | undefined;
-  /** The same key, where executors on the old driver have to prove who they are as well. */
+  /** Equal to `executorKey` if v0 driver executors must authenticate too. */
   readonly driverKey?: Uint8Array | undefined;
-  /** Everybody but executors has to speak TLS. */
+  /** Whether all clients except executors must use TLS. */
   readonly refusesPlain?: boolean | undefined;
 }
 
@@ -100,7 +102,7 @@ function chooseModes(config: AgentAccessConfig, security: SecurityMode): Readonl
     throw new MesoError('BAD_INPUT', 'credentials are demanded, and this agent knows none', {
       suggestions: ['--http-credentials FILE', 'leave out --authenticate-http-...'],
     });
-  // While a cluster changes, who shows the right ones is somebody already.
+  // While a cluster migrates to security, valid credentials already identify the caller.
   const mode = (isDemanded: boolean): RealmMode =>
     isDemanded ? 'demanded' : security === 'optional' ? 'counted' : 'ignored';
   const executors = mode(config.authenticatesExecutors === true || isSecured);
@@ -110,7 +112,7 @@ function chooseModes(config: AgentAccessConfig, security: SecurityMode): Readonl
     extension: mode(operators),
     executor: executors,
     'resource-provider': executors,
-    // Of masters only.
+    // These realms exist only on masters.
     scheduler: 'ignored',
     agents: 'ignored',
   };

@@ -1,4 +1,4 @@
-/** Tickets of the cluster's masters, for this agent. */
+/** Verifies tickets that the masters issued for this agent. */
 import { reject } from '../../../base/rejection.js';
 import type { KeyRing } from '../../../net/key-ring.js';
 import { isTicket, readTicket } from '../../../security/tickets/tickets.js';
@@ -6,7 +6,7 @@ import type { TokenReader } from '../../http/callers/request-authenticator.js';
 
 const NOT_YET = reject('unauthenticated', 'The ticket does not count: this agent has no id yet');
 
-/** `findAgentId`: undefined until a master has admitted it. */
+/** `findAgentId` returns undefined until a master has admitted the agent. */
 export function ticketReader(keys: KeyRing, findAgentId: () => string | undefined): TokenReader {
   return (token, nowMs) => {
     if (!isTicket(token)) return undefined;

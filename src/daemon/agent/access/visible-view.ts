@@ -1,13 +1,13 @@
 /**
- * What somebody may see of an agent: frameworks, executors and tasks that rules do not show are not there, for whoever reads. As in Mesos, what
- * belongs to a framework that one may not see is not shown either. Who may see everything gets the agent's own view, at no cost.
+ * Filters the agent's state down to the frameworks, executors and tasks that a caller may view. As in Mesos, hiding a
+ * framework hides its contents. Unrestricted callers get the original view without a copy.
  */
 import type { Action } from '../../../security/rules/actions.js';
 import { type ActionObject, seesFramework } from '../../../security/rules/approver.js';
 import type { AgentView, FrameworkView } from '../core/model/view.js';
 import { objectOfExecutor, objectOfFramework, objectOfTask } from './objects.js';
 
-/** Of one caller. */
+/** The view permissions of one caller. */
 export interface Sight {
   approves(action: Action, object?: ActionObject): boolean;
   approvesAll(action: Action): boolean;
@@ -22,7 +22,7 @@ export function visibleView(view: AgentView, sight: Sight): AgentView {
     ...view,
     frameworks: visibleFrameworks(view.frameworks, sight),
     completedFrameworks: visibleFrameworks(view.completedFrameworks, sight),
-    // Whose resources they change cannot be said in a word.
+    // An operation has no single role, so the caller must be allowed to view all roles.
     operations: seesRoles ? view.operations : new Map(),
   };
 }

@@ -1,9 +1,9 @@
-/** What goes wrong with a checkpoint file, in words that say what to do. */
+/** Converts checkpoint file failures into errors with suggested fixes. */
 import { dirname } from 'node:path';
 import { MesoError, messageOf } from '../../../base/error.js';
 import { isDiskFull } from '../../../base/system/disk-full.js';
 
-/** The MesoError of anything that was thrown while `file` was opened, read or written. */
+/** Wraps anything thrown while opening, reading or writing `file` in a MesoError. */
 export function checkpointError(file: string, error: unknown): MesoError {
   if (error instanceof MesoError && error.code === 'WORK_DIR_CORRUPT') return corrupt(file, error.message, error);
   if (error instanceof MesoError) return error;

@@ -1,8 +1,9 @@
 /**
- * Opens an agent's checkpoint file and goes on only when it is sound, ours alone and of a format this build knows.
- * Every failure is a MesoError that names the file and what to do.
+ * Opens and locks the checkpoint file, and verifies its integrity and format. Every failure is a MesoError that names
+ * the file and the fix.
  *
- * The lock is SQLite's own on the file, gone with the process however it ends; the pid beside it only serves the message.
+ * The lock is SQLite's file lock, which is released however the process exits. The pid file is used only in the error
+ * message.
  */
 import { closeSync, fsyncSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -13,9 +14,12 @@ import { checkpointFile } from './location.js';
 import { bringBackJournal } from './own-room.js';
 import { createTables } from './tables.js';
 
-/** Of the tables and of the messages in them; kept in user_version. 1 was never released; 2 has no table of executors. */
+/**
+ * Schema version of the tables and their messages, stored in user_version. Version 1 was never released; version 2 has
+ * no executors table.
+ */
 export const CHECKPOINT_FORMAT = 3;
-/** "meso" in ASCII: tells a checkpoint from other SQLite files. */
+/** "meso" in ASCII. Distinguishes a checkpoint from other SQLite files. */
 const APPLICATION_ID = 0x6d65736f;
 const OWNER = 'owner.pid';
 
@@ -59,7 +63,7 @@ function lock(database: Database, file: string): void {
   try {
     writeFileSync(owner, `${process.pid}\n`);
   } catch {
-    // On a full disk the next message of this kind names nobody.
+    // If the disk is full, a later WORK_DIR_LOCKED error only lacks the pid.
   }
 }
 
@@ -107,7 +111,7 @@ function create(database: Database, file: string): void {
   })();
 }
 
-/** In one transaction; an older version of the agent refuses the file from then on. */
+/** Upgrades the schema in one transaction. Older agents refuse the file afterwards. */
 function upgrade(database: Database): void {
   database.transaction(() => {
     createTables(database);

@@ -1,7 +1,7 @@
 /**
- * Thread that owns the checkpoint's file, so that no fsync ever delays the main thread. Answers requests one after the
- * other; a failure is answered and is final, the agent ends then. A full disk is none: nothing of the request is done, and it
- * comes again. In between it sees to the checkpoint's own room on the disk.
+ * The worker thread that owns the checkpoint file, so that fsync never blocks the main thread. It handles requests
+ * sequentially and reserves disk space between them. A failure is fatal for the agent, except for a full disk: then
+ * nothing is written and the request is retried.
  */
 
 import { parentPort, workerData } from 'node:worker_threads';
@@ -71,7 +71,7 @@ function close(): void {
   try {
     making?.return();
   } catch {
-    // What is left of it is cleared away the next time.
+    // The next reservation cleans up the leftovers.
   }
   putJournalAside(database, file);
   database.close();
@@ -84,7 +84,7 @@ function seeToRoomAfter(waitMs: number): void {
   }, waitMs);
 }
 
-/** One step, then whoever waits. */
+/** Runs one reservation step, then yields to pending requests. */
 function continueRoom(steps: Generator<void, void>): void {
   try {
     if (steps.next().done !== true) {
@@ -92,7 +92,7 @@ function continueRoom(steps: Generator<void, void>): void {
       return;
     }
   } catch {
-    // Room that could not be made fails no request; a disk that is broken will fail the next one.
+    // A failed reservation is not fatal. A broken disk fails the next request.
   }
   making = undefined;
   seeToRoomAfter(ROOM_INTERVAL_MS);

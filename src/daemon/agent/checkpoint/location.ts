@@ -1,12 +1,11 @@
-/** Where an agent's checkpoint lies below its work directory. */
+/** Paths of the checkpoint in the agent's work directory. */
 import { join } from 'node:path';
 
-/** Where the checkpoint lies below the work directory; tasks must not see it. */
+/** Returns the checkpoint directory, which must be hidden from tasks. */
 export function checkpointDirectory(workDir: string): string {
   return join(workDir, 'checkpoint');
 }
 
-/** The file in it. */
 export function checkpointFile(directory: string): string {
   return join(directory, 'agent.sqlite');
 }

@@ -1,11 +1,11 @@
 /**
- * Room on the disk that belongs to the checkpoint alone, so that an agent can write down how its tasks end when one of them
- * has filled the disk: free pages in the database, and a write-ahead log that never shrinks. Both are overwritten where they
- * are. A file to be deleted in need would not do: whoever filled the disk takes what it gives back.
+ * Reserves disk space for the checkpoint, so that the agent can record task exits after a task has filled the disk. The
+ * reserve consists of free database pages and a write-ahead log (WAL) that never shrinks; both are overwritten in
+ * place. Deleting a ballast file would not work, because the task would take the freed space.
  *
- * SQLite deletes the log when it closes the database. So the file is moved aside first, once all of it is in the database, and
- * back before the next start, its header wiped: SQLite passes over a log without one (walIndexRecover in wal.c). A version
- * that knows nothing of this makes a new log and loses only the room.
+ * SQLite deletes the WAL on close. The WAL is therefore flushed and renamed before closing, and restored before the
+ * next open with its header zeroed, which makes SQLite ignore the content (walIndexRecover in wal.c). An older agent
+ * creates a new WAL and loses only the reserve.
  */
 import {
   closeSync,
@@ -21,13 +21,16 @@ import {
 import { dirname } from 'node:path';
 import type { Database } from 'better-sqlite3';
 
-/** SQLite writes the log back and begins anew at 1000 pages of 4 KiB; half as much again is for one large transaction. */
+/**
+ * Reserved WAL size. SQLite flushes and restarts the WAL at 1000 pages of 4 KiB; another 50% covers one large
+ * transaction.
+ */
 const JOURNAL_BYTES = 6 * 1024 * 1024;
-/** Some thousand ends of tasks. */
+/** Reserved size of free database pages, enough for a few thousand task exits. */
 const FREE_BYTES = 4 * 1024 * 1024;
-/** A small file system gives this part of itself to each of the two. */
+/** The WAL and the free pages are each limited to the file system size divided by this number. */
 const SMALL_PART = 32;
-/** Each of the two takes at most this fraction of the free space. */
+/** The WAL and the free pages each take at most this fraction of the free space. */
 const MAX_SHARE_OF_FREE = 1 / 8;
 const SLICE_BYTES = 256 * 1024;
 const AUTOCHECKPOINT_PAGES = 1_000;
@@ -36,7 +39,7 @@ const WAL_HEADER_BYTES = 32;
 const journalOf = (file: string) => `${file}-wal`;
 const keptJournalOf = (file: string) => `${file}-room`;
 
-/** Before the database is opened. What cannot be had is missed later, if ever. */
+/** Restores the saved WAL file before the database is opened. A failure only loses the reserve. */
 export function bringBackJournal(file: string): void {
   if (existsSync(journalOf(file)) || !existsSync(keptJournalOf(file))) return;
   try {
@@ -53,14 +56,17 @@ export function bringBackJournal(file: string): void {
   }
 }
 
-/** Before the database is closed; nothing is written to it in between. */
+/**
+ * Flushes and renames the WAL so that SQLite does not delete it. The caller must close the database without further
+ * writes.
+ */
 export function putJournalAside(database: Database, file: string): void {
   try {
     const [state] = database.pragma('wal_checkpoint(FULL)') as { busy: number; log: number; checkpointed: number }[];
     if (state?.busy === 0 && state.log >= 0 && state.log === state.checkpointed)
       renameSync(journalOf(file), keptJournalOf(file));
   } catch {
-    // Not all of it is in the database: it stays where it is, as after a crash.
+    // The WAL was not fully flushed, so it stays in place, as after a crash.
   }
 }
 
@@ -96,7 +102,7 @@ export function rewindJournal(database: Database): boolean {
   }
 }
 
-/** Nothing behind the last frame of a log is read. */
+/** Pads the WAL with zeros. SQLite ignores everything after the last frame. */
 function* extendJournal(path: string, bytes: number): Generator<void, void> {
   const descriptor = openSync(path, 'a');
   try {
@@ -109,7 +115,7 @@ function* extendJournal(path: string, bytes: number): Generator<void, void> {
   }
 }
 
-/** Pages that were written once and hold nothing any more. The table is never there for long, and no version reads it. */
+/** Creates free pages by filling and dropping a temporary table, which no agent version reads. */
 function* freePages(database: Database, bytes: number): Generator<void, void> {
   database.exec('DROP TABLE IF EXISTS room; CREATE TABLE room (filler BLOB NOT NULL) STRICT');
   try {

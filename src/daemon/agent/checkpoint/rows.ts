@@ -1,6 +1,6 @@
 /**
- * Between what the core calls a change and what a table holds: rows of a key and one encoded message. Pure. A row that
- * cannot be decoded means a damaged file; it is never skipped, because a forgotten task would be a lost task.
+ * Converts between the core's checkpoint changes and table rows, each a key and one encoded message. An undecodable row
+ * means a corrupt file. It is never skipped, because that could lose a task.
  */
 import { MesoError } from '../../../base/error.js';
 import { formatUuid } from '../../../base/random.js';
@@ -31,7 +31,7 @@ export type RowKey = readonly (string | number)[];
 
 export type RowChange =
   | { readonly kind: 'put'; readonly table: TableName; readonly key: RowKey; readonly record: Uint8Array }
-  /** A key of fewer columns removes every row that begins with it; the empty key all of them. */
+  /** Removes all rows whose key has this prefix. An empty key removes every row. */
   | { readonly kind: 'remove'; readonly table: TableName; readonly key: RowKey };
 
 /** Encoded messages of each table in order of the keys. */

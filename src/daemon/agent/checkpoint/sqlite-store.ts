@@ -1,12 +1,12 @@
 /**
- * The checkpoint on SQLite: a proxy of the worker that owns the file. Group commit: while one transaction is on its way,
- * further commits collect and share the next one, which waits for the disk if one of them asks for it.
+ * The SQLite checkpoint store, a proxy for the worker that owns the file. It uses group commit: commits made during a
+ * transaction share the next one, which is synced if any of them requires it.
  *
- * A commit that finds no room on the disk is tried again until there is some: the checkpoint has room of its own
- * (own-room.ts), so that this is rare, and an agent that ended instead could not start again either.
+ * On a full disk a commit is retried until it succeeds, because an agent that exited could not restart either. Reserved
+ * space (own-room.ts) makes this rare.
  *
- * Invariants: at most one request is with the worker; commits resolve in the order of their calls; after the first
- * failure everything fails, because a store that may or may not have written is no ground to stand on.
+ * Invariants: at most one request is in flight; commits resolve in call order; after the first failure every call
+ * fails, because the stored state is unknown.
  */
 
 import { setTimeout as delay } from 'node:timers/promises';
@@ -51,8 +51,8 @@ export class SqliteCheckpointStore implements CheckpointStore {
   readonly #closing = new AbortController();
 
   /**
-   * `directory`: see `checkpointDirectory`; made if missing. Nothing is opened before `load`. `onFull`: called when a commit begins
-   * to wait for room, and without an error when it has found some.
+   * `directory` (see `checkpointDirectory`) is created if missing. Nothing is opened before `load`. `onFull` is called
+   * with an error when a commit starts waiting for disk space, and with undefined when it succeeds.
    */
   constructor(
     directory: string,
@@ -171,7 +171,7 @@ export class SqliteCheckpointStore implements CheckpointStore {
     else request.resolve(reply);
   }
 
-  /** Final; the first reason stays. */
+  /** Fails the store permanently. The first error is retained. */
   #fail(error: MesoError): void {
     this.#failure ??= error;
     const request = this.#request;

@@ -1,7 +1,7 @@
 /**
- * The tables of a checkpoint and the two things done with them: apply a transaction of row changes, read everything.
- * A transaction of durability `process` is written without waiting for the disk: the file then survives the end of this
- * process at once, and a power failure from the next transaction on that does wait (WAL keeps them in order).
+ * Applies transactions to the checkpoint tables and reads them. A transaction with durability `process` is not synced.
+ * It survives a process crash at once, and a power failure after the next synced transaction, because the WAL preserves
+ * order.
  */
 import type { Database, Statement } from 'better-sqlite3';
 import { present } from '../../../base/assert.js';
@@ -10,12 +10,12 @@ import { KEY_COLUMNS, type RowChange, TABLE_NAMES, type TableName, type TableRec
 
 const NUMERIC_COLUMNS: ReadonlySet<string> = new Set(['slot', 'position']);
 
-/** Written once: to make a text and look it up for each row costs a fifth of what SQLite does with it. */
+/** Precomputed upsert SQL. Building and looking up the string per row would add 20% to SQLite's own cost. */
 const PUTS = byTable(
   (table, columns) =>
     `INSERT INTO ${table} VALUES (${'?, '.repeat(columns.length)}?) ON CONFLICT DO UPDATE SET record = excluded.record`,
 );
-/** By the length of the key. */
+/** DELETE statements per table, indexed by key prefix length. */
 const REMOVALS = byTable((table, columns) => {
   const conditions = columns.map((name) => `${name} = ?`);
   const wheres = conditions.map((_, last) => ` WHERE ${conditions.slice(0, last + 1).join(' AND ')}`);
@@ -29,7 +29,7 @@ function byTable<T>(make: (table: TableName, columns: readonly string[]) => T): 
   >;
 }
 
-/** Those that are not there yet: of a new file all, of one of an older format those that were added since. */
+/** Creates the tables that are missing from a new or older file. */
 export function createTables(database: Database): void {
   for (const table of TABLE_NAMES) {
     const columns = KEY_COLUMNS[table];
@@ -54,7 +54,7 @@ export class CheckpointTables {
     });
   }
 
-  /** One transaction. Throws what SQLite throws. */
+  /** Applies the changes in one transaction. Throws SQLite errors. */
   commit(changes: readonly RowChange[], durability: Durability): void {
     if (this.#synchronous !== durability) {
       this.#database.pragma(`synchronous = ${durability === 'machine' ? 'FULL' : 'NORMAL'}`);

@@ -1,4 +1,4 @@
-/** What the main thread and the checkpoint worker say to each other; plain data, copied between the threads. */
+/** Messages between the main thread and the checkpoint worker. They are plain data, copied between threads. */
 
 import type { PlainError } from '../../../base/plain-error.js';
 import type { Durability } from '../core/protocol.js';
@@ -8,7 +8,7 @@ export interface CheckpointWorkerData {
   readonly directory: string;
 }
 
-/** Answered in order, one answer each. */
+/** A request to the worker. Each gets one reply, in order. */
 export type CheckpointRequest =
   | { readonly kind: 'load' }
   /** One transaction. */
@@ -19,6 +19,6 @@ export type CheckpointReply =
   | { readonly kind: 'loaded'; readonly records: TableRecords }
   | { readonly kind: 'committed' }
   | { readonly kind: 'closed' }
-  /** Nothing was written: there is no room. */
+  /** The disk is full, and nothing was written. */
   | { readonly kind: 'full'; readonly error: PlainError }
   | { readonly kind: 'failed'; readonly error: PlainError };

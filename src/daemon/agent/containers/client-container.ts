@@ -1,4 +1,7 @@
-/** One container that a client launched, and what of it is durable. Plain data; client-containers.ts decides what happens to it. */
+/**
+ * The state and checkpoint row of a container launched through the agent API. The lifecycle logic is in
+ * client-containers.ts.
+ */
 import type { ContainerCheckpoint, ContainerVolume } from '../../../runtime/containerizer.js';
 import { type Deferred, deferred } from '../../../runtime/deferred.js';
 import type * as checkpoint from '../../../wire/gen/mesoctl-checkpoint.js';
@@ -8,35 +11,35 @@ import type { SandboxPlace } from './client-sandboxes.js';
 import type { ContainerEnd } from './container-end.js';
 import type { LaunchCall } from './launch-spec.js';
 
-/** What a container takes over from the one that it is launched in. */
+/** The properties that a nested container inherits from its parent. */
 export interface OuterContainer {
-  /** Of the containerizer. */
+  /** The id used by the containerizer. */
   readonly containerId: string;
   readonly sandbox: SandboxPlace;
   readonly user?: string | undefined;
-  /** Persistent ones in its sandbox, which those in it may ask for. */
+  /** Persistent volumes in the parent's sandbox, which nested containers may request. */
   readonly volumes?: readonly ContainerVolume[] | undefined;
 }
 
 export interface ClientContainer {
-  /** As the client chose it. */
+  /** The id chosen by the client. */
   readonly id: mesos.ContainerID;
-  /** Of the containerizer. */
+  /** The id used by the containerizer. */
   readonly containerId: string;
   readonly phase: 'launching' | 'running' | 'over';
-  /** undefined: it never ran. */
+  /** Resolves on exit, or to undefined if the container never ran. */
   readonly ended: Promise<ContainerEnd | undefined>;
 }
 
 export interface ClientRun extends ClientContainer, OuterContainer {
   phase: ClientContainer['phase'];
-  /** The one around it, of the containerizer; undefined: it stands by itself. */
+  /** The parent's containerizer id. Undefined for a standalone container. */
   readonly outerId: string | undefined;
   readonly outerVolumes?: OuterContainer['volumes'];
-  /** Gives the launch up. */
+  /** Aborts the launch. */
   readonly launching: AbortController;
   readonly end: Deferred<ContainerEnd | undefined>;
-  /** In the checkpoint. */
+  /** The checkpoint row, once written. */
   row: checkpoint.Container | undefined;
 }
 
@@ -60,7 +63,10 @@ export function toClientRow(run: ClientRun, call: LaunchCall, container: Contain
   };
 }
 
-/** undefined: it is no client's. One without an end is taken to run until the containerizer has said what became of it. */
+/**
+ * Restores a client container, or returns undefined for other rows. Without a recorded exit, it is assumed to run until
+ * the containerizer reports otherwise.
+ */
 export function fromClientRow(row: checkpoint.Container): ClientRun | undefined {
   const { client, container_id, sandbox_dir: path } = row;
   if (client === undefined) return undefined;

@@ -1,9 +1,9 @@
 /**
- * Containers that clients of the agent's API launch (LAUNCH_CONTAINER): by themselves, or in the container of a task or an executor. The core
- * never hears of them; they outlive the agent and are in its checkpoint. See DESIGN.md.
+ * Manages standalone and nested containers launched with LAUNCH_CONTAINER. The core does not track them. They are
+ * checkpointed and survive agent restarts. See DESIGN.md.
  *
- * Invariants: a program begins only when its container is in the checkpoint; an id names one container at a time; nothing is known of what was
- * in a container that is gone.
+ * Invariants: a command starts only after its container is checkpointed; an id names one container at a time; records
+ * of nested containers are deleted with their parent.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { MesoError, messageOf } from '../../../base/error.js';
@@ -31,10 +31,9 @@ import { type ContainerEnd, describeEnd } from './container-end.js';
 import { formatContainerId } from './container-id.js';
 import { findLaunchFault, type LaunchCall, launchSpec } from './launch-spec.js';
 
-/** Each has a supervisor, and none of them is counted in what the agent offers. */
+/** Limit on live client containers. Each needs a supervisor, and none is deducted from the agent's offers. */
 const MAX_LIVE = 1_000;
 const MAX_REMEMBERED = 1_000;
-/** Being made at the same time. */
 const MAX_MADE_AT_ONCE = 8;
 const SIGKILL = 9;
 const END_PATIENCE_MS = 5_000;
@@ -48,16 +47,19 @@ export interface ClientContainersOptions {
   /** The running container of a task or an executor. */
   findTaskContainer(id: mesos.ContainerID): OuterContainer | undefined;
   userOf(call: LaunchCall, outer: OuterContainer | undefined): string | undefined;
-  /** Makes the sandbox with its files and says what to run. Throws DISK when there can be no sandbox. */
+  /**
+   * Creates the sandbox, fetches its files and returns the container spec. Throws DISK if the sandbox cannot be
+   * created.
+   */
   prepare(call: LaunchCall, run: ClientRun): Promise<ContainerSpec>;
 }
 
 export class ClientContainers {
   readonly #options: ClientContainersOptions;
-  /** By the id of the client, in words. */
+  /** Containers by their formatted client id (`parent.child`). */
   readonly #runs = new Map<string, ClientRun>();
   readonly #byContainer = new Map<string, ClientRun>();
-  /** Ended, oldest first. */
+  /** Exited containers, oldest first. */
   readonly #remembered = new Set<ClientRun>();
   readonly #slots = new Slots(MAX_MADE_AT_ONCE);
   #isLeaving = false;
@@ -66,7 +68,7 @@ export class ClientContainers {
     this.#options = options;
   }
 
-  /** Takes over what an earlier process wrote down, before anybody can report an end. `settle` is to follow. */
+  /** Loads the checkpointed containers. Call it before any exit can be reported, and call `settle` afterwards. */
   load(rows: readonly checkpoint.Container[]): void {
     for (const row of rows) {
       const run = fromClientRow(row);
@@ -76,7 +78,10 @@ export class ClientContainers {
     }
   }
 
-  /** What became of them meanwhile; settles when that is durable. One whose end nobody saw, or that never began, is forgotten. */
+  /**
+   * Applies the recovered container states and resolves once they are durable. Drops containers that never started or
+   * have no recorded exit.
+   */
   async settle(fates: ReadonlyMap<string, ContainerFate>): Promise<void> {
     const ends: Promise<void>[] = [];
     for (const run of [...this.#runs.values()]) {
@@ -94,11 +99,11 @@ export class ClientContainers {
     await this.#options.sandboxes.takeOver((id) => this.find({ value: id })?.phase === 'running');
   }
 
-  /** `taken`: there is one of that id. Throws DISK when there can be no sandbox. */
+  /** Launches a container, or returns `taken` if the id is in use. Throws DISK if the sandbox cannot be created. */
   async launch(call: LaunchCall): Promise<'launched' | 'taken' | Rejection> {
     const { parent, value } = call.container_id;
     const known = this.#runs.get(formatContainerId(call.container_id));
-    // The end of one in another can be asked for until it is removed.
+    // A nested container keeps its id and exit status until it is removed.
     if (known !== undefined && (known.phase !== 'over' || parent !== undefined)) return 'taken';
     if (this.#options.findTaskContainer(call.container_id) !== undefined) return 'taken';
     const outer = parent && this.#findOuter(parent);
@@ -131,7 +136,7 @@ export class ClientContainers {
     return this.#runs.get(formatContainerId(id));
   }
 
-  /** What a program beside one takes over from it. As in Mesos, nobody gets into one that is in no executor's. */
+  /** Returns the container as an exec target. As in Mesos, standalone containers do not support exec. */
   findHost(id: mesos.ContainerID): Host | undefined {
     const run = this.#runs.get(formatContainerId(id));
     const launch = run?.row?.client?.launch;
@@ -145,20 +150,23 @@ export class ClientContainers {
     return [...this.#runs.values()].filter(({ phase }) => phase === 'running');
   }
 
-  /** One that is still being launched is given up, whatever the signal. */
+  /** Signals the container. Any signal aborts a launch in progress. */
   async signal({ containerId }: ClientContainer, signalNumber: number): Promise<void> {
     const run = this.#byContainer.get(containerId);
     if (run?.phase === 'launching') await this.#giveUp(run);
     else await this.#options.containerizer.signal(containerId, signalNumber);
   }
 
-  /** Somebody was told how it ended. That of one in another container can be asked for again. */
+  /**
+   * Called after a client received the exit status. Removes a standalone container's record; a nested one stays
+   * queryable.
+   */
   onTold({ containerId }: ClientContainer): void {
     const run = this.#byContainer.get(containerId);
     if (run?.phase === 'over' && run.outerId === undefined) this.#remove(run);
   }
 
-  /** Forgets one in another container that has ended, with its sandbox. Throws what the system says. */
+  /** Deletes the record and sandbox of an exited nested container. Throws file system errors. */
   async remove({ containerId }: ClientContainer): Promise<void> {
     const run = this.#byContainer.get(containerId);
     if (run?.phase !== 'over' || run.outerId === undefined) return;
@@ -166,7 +174,7 @@ export class ClientContainers {
     this.#remove(run);
   }
 
-  /** undefined: it is none of these. Settles when its end is durable. */
+  /** Records an exit and resolves once it is durable. Returns undefined if the container is not a client container. */
   onTerminated(termination: ContainerTermination): Promise<void> | undefined {
     const run = this.#byContainer.get(termination.containerId);
     const ended = run && this.#end(run, termination);
@@ -174,7 +182,10 @@ export class ClientContainers {
     return ended;
   }
 
-  /** This agent is one no more: nobody would know of them. Settles when they have ended, or cannot be killed. */
+  /**
+   * Kills all client containers when the agent shuts down permanently, because they would be orphaned. Resolves when
+   * they have exited, or after a timeout.
+   */
   async end(): Promise<void> {
     this.#isLeaving = true;
     const live = [...this.#runs.values()].filter(({ phase }) => phase !== 'over');
@@ -189,7 +200,7 @@ export class ClientContainers {
     return run.phase === 'running' ? run : undefined;
   }
 
-  /** Or in one that is. */
+  /** Whether the container is standalone or nested in a standalone container. */
   #isStandalone(id: mesos.ContainerID): boolean {
     return id.parent === undefined ? this.#runs.has(id.value) : this.#isStandalone(id.parent);
   }
@@ -213,7 +224,7 @@ export class ClientContainers {
     } finally {
       leave();
     }
-    // One that is very short has ended by now.
+    // A short-lived container may already have exited.
     if (run.phase === 'launching') run.phase = 'running';
   }
 
@@ -226,7 +237,7 @@ export class ClientContainers {
     const end = describeEnd(termination);
     run.phase = 'over';
     this.#options.sandboxes.retire(run.sandbox);
-    // Begun before somebody can hear of it and have it forgotten.
+    // Start the write before a waiting client can trigger the row's removal.
     const written = run.row?.client && this.#put({ ...run.row, client: { ...run.row.client, end } });
     this.#remember(run, end);
     await written;
@@ -239,7 +250,7 @@ export class ClientContainers {
     if (this.#remembered.size > MAX_REMEMBERED && oldest !== undefined) this.#remove(oldest);
   }
 
-  /** Those that were in a container which is gone. What has ended with it is told to those who wait, and then forgotten. */
+  /** Removes the children of an exited container, each after its exit has been delivered to waiting clients. */
   #forgetInside(outerId: string): void {
     for (const run of [...this.#runs.values()]) {
       if (run.outerId !== outerId) continue;
@@ -253,7 +264,7 @@ export class ClientContainers {
     this.#byContainer.set(run.containerId, run);
   }
 
-  /** It never ran, as far as anybody knows. */
+  /** Discards a container that is not known to have run. */
   #drop(run: ClientRun): void {
     run.phase = 'over';
     this.#options.sandboxes.retire(run.sandbox);
@@ -275,8 +286,8 @@ export class ClientContainers {
   }
 
   /**
-   * What only tells which containers there are need not survive a power failure, which ends them all. The checkpoint of an agent that leaves is
-   * cleared already.
+   * Writes the row without fsync, because a power failure kills all containers anyway. Does nothing during a permanent
+   * shutdown, when the checkpoint is already cleared.
    */
   #put(container: checkpoint.Container): Promise<void> {
     if (this.#isLeaving) return Promise.resolve();

@@ -1,9 +1,9 @@
 /**
- * Sandboxes of containers that clients launch: `containers/ID` in the work directory, or in the sandbox of the container around, ID as the client
- * chose it. See docs/protocol.md#sandboxes.
+ * Manages the sandboxes of client containers: `containers/ID` in the work directory or in the parent's sandbox, where
+ * ID is the client's id. See docs/protocol.md#sandboxes.
  *
- * A sandbox belongs to the program in it, which may put a link in the place of any directory there. So what lies in one is never reached by
- * its path (runtime/sandbox/opened-node.ts).
+ * A container can replace any directory in its sandbox with a symlink, so the contents are accessed through open
+ * handles, never by path (runtime/sandbox/opened-node.ts).
  */
 import { constants, mkdirSync, utimesSync } from 'node:fs';
 import { open, readdir, rename } from 'node:fs/promises';
@@ -21,12 +21,12 @@ import { removeEntry, removeTree } from '../../../runtime/sandbox/remove-tree.js
 
 const PARENT_MODE = 0o755;
 const CONTAINERS = 'containers';
-/** Beside the path on the host. */
+/** Path in the files API, served in addition to the host path. */
 const VIRTUAL_PATH = `/${CONTAINERS}`;
 
 export interface SandboxPlace {
   readonly path: string;
-  /** The sandbox that it lies in, whose own place is the agent's; `path` where it lies in none. */
+  /** The outermost enclosing sandbox, whose location the agent controls. Equals `path` if the sandbox is not nested. */
   readonly top: string;
 }
 
@@ -45,7 +45,7 @@ export class ClientSandboxes {
     this.#dir = `${options.workDir}/${CONTAINERS}`;
   }
 
-  /** `outer`: that of the container around; undefined: there is none. */
+  /** Returns the sandbox location. `outer` is the parent's sandbox, or undefined for a standalone container. */
   place(id: string, outer: SandboxPlace | undefined): SandboxPlace {
     if (!isPathComponent(id))
       throw new MesoError('BAD_INPUT', `the id ${JSON.stringify(id)} cannot be used as a directory name`);
@@ -54,8 +54,9 @@ export class ClientSandboxes {
   }
 
   /**
-   * Makes it with what `fill` puts into it, or changes nothing. Without a container around it is what the last one of that id has left, with the
-   * new files; in another one it begins empty, and is complete before that one's program can reach it. Throws MesoError DISK.
+   * Creates the sandbox with the files that `fill` writes, or changes nothing. A standalone container reuses the
+   * previous sandbox of its id. A nested sandbox starts empty and is complete before the parent can access it. Throws
+   * DISK.
    */
   async create(place: SandboxPlace, owner: Owner | undefined, fill: (path: string) => Promise<void>): Promise<void> {
     const made = `${this.#dir}/.${randomUuid()}`;
@@ -72,7 +73,7 @@ export class ClientSandboxes {
     }
   }
 
-  /** Its time runs from now on. One that lies in another goes with that. */
+  /** Schedules the sandbox for garbage collection. A nested sandbox is deleted with its parent. */
   retire(place: SandboxPlace): void {
     if (isInside(place)) return;
     try {
@@ -80,11 +81,11 @@ export class ClientSandboxes {
       utimesSync(place.path, now, now);
       this.#options.collector.schedule(place.path);
     } catch {
-      // One that is gone need not be collected.
+      // A missing sandbox needs no collection.
     }
   }
 
-  /** Deletes one that lies in another. Throws what the system says. */
+  /** Deletes a nested sandbox. Throws file system errors. */
   async remove(place: SandboxPlace): Promise<void> {
     const components = componentsOf(place);
     const name = components.pop();
@@ -99,7 +100,7 @@ export class ClientSandboxes {
     }
   }
 
-  /** After a start of the agent: those that no container has. */
+  /** Schedules sandboxes without a live container for garbage collection at agent startup. */
   async takeOver(isLive: (id: string) => boolean): Promise<void> {
     const ids = await readdir(this.#dir).catch(() => undefined);
     if (ids === undefined) return;
@@ -117,7 +118,7 @@ export class ClientSandboxes {
     }
   }
 
-  /** A new file takes the place of one of its name. */
+  /** Moves new files into a standalone sandbox, replacing files of the same name. */
   async #renew({ path }: SandboxPlace, made: string, owner: Owner | undefined): Promise<void> {
     await this.#options.collector.unschedule(path);
     makeSandbox(path, owner);
@@ -140,7 +141,7 @@ export class ClientSandboxes {
     }
   }
 
-  /** All at once, by what is above them. */
+  /** Exposes all sandboxes in the files API by attaching their parent directory. */
   async #show(): Promise<void> {
     for (const virtualPath of [VIRTUAL_PATH, this.#dir]) {
       const rejection = await this.#options.files.attach(virtualPath, this.#dir, 1);
@@ -153,7 +154,7 @@ function isInside({ path, top }: SandboxPlace): boolean {
   return path !== top;
 }
 
-/** From the top down to it. */
+/** Returns the path components from `top` to the sandbox. */
 function componentsOf({ path, top }: SandboxPlace): string[] {
   return isInside({ path, top }) ? path.slice(top.length + 1).split('/') : [];
 }

@@ -1,4 +1,4 @@
-/** How a container ended, in the words of WAIT_CONTAINER. Pure. See docs/protocol.md#agent-calls. */
+/** Converts a container termination into a WAIT_CONTAINER response. See docs/protocol.md#agent-calls. */
 import type { ContainerTermination } from '../../../runtime/containerizer.js';
 import type * as agent from '../../../wire/gen/agent.js';
 

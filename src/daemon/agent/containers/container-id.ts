@@ -1,12 +1,12 @@
-/** Ids of containers as people and Mesos write them. Pure. */
+/** Helpers for nested container ids. */
 import type * as mesos from '../../../wire/gen/mesos.js';
 
-/** `parent.child`. */
+/** Formats the id as `parent.child`, as Mesos does. */
 export function formatContainerId({ parent, value }: mesos.ContainerID): string {
   return parent === undefined ? value : `${formatContainerId(parent)}.${value}`;
 }
 
-/** The one that is in no other. */
+/** Returns the id of the top-level ancestor. */
 export function outermost(id: mesos.ContainerID): mesos.ContainerID {
   return id.parent === undefined ? id : outermost(id.parent);
 }

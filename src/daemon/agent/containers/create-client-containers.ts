@@ -1,4 +1,4 @@
-/** Gives containers of clients what they need of the agent: a sandbox with files in it, and somebody who makes and remembers them. */
+/** Wires `ClientContainers` to the agent's sandboxes, fetcher, images, containerizer and checkpoint. */
 import { systemClock } from '../../../base/system/clock.js';
 import type { Logger } from '../../../base/system/logger.js';
 import type { Containerizer, ContainerSpec } from '../../../runtime/containerizer.js';
@@ -38,14 +38,14 @@ export function createClientContainers(parts: ClientContainersParts): ClientCont
         { containerId, fields: ignored.join('; ') },
         'container has fields that have no effect on this agent',
       );
-    // Only root can give a directory away.
+    // Only root can change a directory's owner.
     const ids = user === undefined || process.getuid?.() !== 0 ? undefined : await users.resolve(user);
     const { userOutside } = containerizer.abilitiesFor(call.container);
     const owner = userOutside === undefined ? ids : userOutside(ids);
     const { uris = [] } = call.command ?? {};
     const image = await images.provide(containerId, call.container, launching.signal);
     const spec = { ...launchSpec(call, run, image), imageVolumes: images.findVolumes(containerId) };
-    // Beside the container around it, whose limits do not hold there.
+    // The fetcher runs outside the parent container, so it needs its own limits.
     const confine = (pid: number) => containerizer.confine(pid, sizeOfLaunch(call, false));
     await sandboxes.create(sandbox, owner, async (sandboxDir) => {
       if (uris.length === 0) fetcher.countNothing();

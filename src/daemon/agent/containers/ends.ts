@@ -1,4 +1,4 @@
-/** Tells clients how the container of a task or an executor ended. The core, whose matter it is, keeps no such thing. */
+/** Provides the exit status of task and executor containers to API clients. The core does not retain it. */
 import type { ContainerTermination } from '../../../runtime/containerizer.js';
 import { type Deferred, deferred } from '../../../runtime/deferred.js';
 import type { ContainerView } from '../core/model/view.js';
@@ -9,15 +9,15 @@ const MAX_REMEMBERED = 1_000;
 
 export class Ends {
   readonly #ends = new Map<string, Deferred<ContainerEnd>>();
-  /** Of the last ones, oldest first. */
+  /** Recent exits, oldest first. */
   readonly #past = new Map<string, ContainerEnd>();
 
-  /** Of one that runs, as far as the core knows. */
+  /** Waits for the exit of a container that the core considers running. */
   of(containerId: string): Promise<ContainerEnd> {
     return this.#endOf(containerId).promise;
   }
 
-  /** Of one without a process, that of a group of tasks. Nobody reports its end, so it is looked for. */
+  /** Waits for the exit of a task group's parent container. It has no process to report an exit, so this polls. */
   ofGroup(container: Pick<ContainerView, 'id' | 'phase'>): Promise<ContainerEnd> {
     const isWatched = this.#ends.has(container.id);
     const end = this.#endOf(container.id);
@@ -31,7 +31,10 @@ export class Ends {
     return end.promise;
   }
 
-  /** `heard`: settles when the core knows, so that nobody asks for it any more. */
+  /**
+   * Publishes an exit to waiting clients. `heard` settles once the core has processed it, after which no new waits
+   * arrive.
+   */
   tell(termination: ContainerTermination, heard: Promise<void>): void {
     const { containerId } = termination;
     const end = describeEnd(termination);
@@ -43,7 +46,7 @@ export class Ends {
     heard.then(forget, forget);
   }
 
-  /** One that has ended since this agent started, if there were not too many after it. */
+  /** Returns an exit recorded since the agent started, unless it has been evicted. */
   findPast(containerId: string): ContainerEnd | undefined {
     return this.#past.get(containerId);
   }

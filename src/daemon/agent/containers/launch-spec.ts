@@ -1,4 +1,4 @@
-/** From LAUNCH_CONTAINER to what the containerizer is asked for. Pure. See docs/protocol.md#agent-calls. */
+/** Converts a LAUNCH_CONTAINER call into a container spec. See docs/protocol.md#agent-calls. */
 import { present } from '../../../base/assert.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
 import { validateResources } from '../../../offers/resources/validation.js';
@@ -29,21 +29,21 @@ export function effectiveCall(
   return { call: { ...call, container }, ignored };
 }
 
-/** What no agent can do with it. */
+/** Rejects a call that is invalid or that no agent supports. */
 export function findLaunchFault(requested: LaunchCall): Rejection | undefined {
   const { command, container, limits, resources } = effectiveCall(requested, ISOLATORS).call;
   if (!hasProgram(command, container)) return reject('invalid', "Expecting 'command.value'");
   const invalid = validateResources(resources ?? []);
   if (invalid !== undefined) return invalid;
   const task = { name: '', task_id: { value: '' }, agent_id: { value: '' }, command, container, limits, resources };
-  // Nobody keeps books of what they use: they could take those of tasks.
+  // Client containers have no resource accounting, so they could take the GPUs of tasks.
   const unsupported = hasGpus(resources) ? 'resources.gpus' : unsupportedByAll(task);
   return unsupported === undefined
     ? findContainerFault(container, resources ?? [])
     : reject('invalid', `${unsupported} is not supported for a container of its own`);
 }
 
-/** `call` has no fault. Nothing of the agent's own environment is in it, nor of that of the container around. */
+/** Builds the spec for a validated call. The environment inherits nothing from the agent or the parent container. */
 export function launchSpec(
   call: LaunchCall,
   { containerId, outerId, outerVolumes, sandbox, user }: NewClientRun,
@@ -74,7 +74,10 @@ export function launchSpec(
   };
 }
 
-/** It is held to what it asked for; where it asked for nothing there is nothing to hold it to. Within another one the limits of that hold. */
+/**
+ * Returns the container's requests and limits. A standalone container is limited to its requests, and unlimited where
+ * it has none. A nested container shares its parent's limits.
+ */
 export function sizeOfLaunch(
   { limits, resources }: Pick<LaunchCall, 'limits' | 'resources'>,
   isInside: boolean,

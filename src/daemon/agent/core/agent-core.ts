@@ -1,7 +1,6 @@
 /**
- * The decision machine of an agent: takes events one at a time, each in full, then due timers, and hands out the effects
- * of the whole batch. Decides everything about registration, tasks and status updates; never waits, never looks at a
- * clock, never touches the machine.
+ * The agent's state machine for registration, tasks and status updates. A step processes events sequentially, then due
+ * timers, and returns the effects of the batch. It never waits, reads a clock or performs I/O.
  */
 import { assert, unreachable } from '../../../base/assert.js';
 import type { Instant } from '../../../base/clock.js';
@@ -47,7 +46,7 @@ import { Outbox } from './step/outbox.js';
 import type { TaskContext } from './tasks/context.js';
 import { UpdateStreams } from './updates/update-streams.js';
 
-/** The decision machine of an agent. The first event must be `recovered`. */
+/** The agent's state machine. The first event must be `recovered`. */
 export interface AgentCore extends Core<AgentEvent, AgentEffect> {
   /** Valid between two steps. */
   readonly view: AgentView;

@@ -1,4 +1,4 @@
-/** What an agent core is made of; nothing is read from anywhere else. */
+/** The options of an agent core, which reads no other configuration. */
 import type { Instant } from '../../../base/clock.js';
 import type { Random } from '../../../base/random.js';
 import type { Approver } from '../../../security/rules/approver.js';
@@ -13,23 +13,23 @@ export interface AgentCoreOptions {
         'cgroupsEnableCfs' | 'containerizers' | 'executorRegistrationTimeoutMs' | 'executorReregistrationTimeoutMs'
       >
     >;
-  /** Without id: that comes from the checkpoint or from the master. */
+  /** Must have no id, which comes from the checkpoint or the master. */
   readonly agentInfo: mesos.AgentInfo;
-  /** Of this program, as the master wants it: digits and dots. */
+  /** The version reported to the master, as digits and dots. */
   readonly version: string;
-  /** What we call this version ourselves. */
+  /** The mesoctl release version. */
   readonly mesoctlVersion?: string | undefined;
-  /** Where others reach the agent's HTTP server, at first; also the address of its tasks, which use the host's network. */
+  /** The initial advertised address of the agent, shared by tasks on the host network. */
   readonly ip: string;
-  /** What frameworks may run here; undefined: everything. */
+  /** Authorizes task launches. Undefined allows all. */
   readonly approver?: Approver | undefined;
   /** The isolators of the Mesos containerizer. Undefined stands for all of them. */
   readonly isolation?: readonly string[] | undefined;
   /** Differs after every boot of the machine. */
   readonly bootId: string;
-  /** Differs with every process: by it a master knows who asks again. */
+  /** A unique id of this process, by which a master recognizes registration retries. */
   readonly instance?: string | undefined;
-  /** Of uuids and jitter; unpredictable in production. */
+  /** The source of uuids and jitter. Must be unpredictable in production. */
   readonly random: Random;
   readonly startedAt: Instant;
 }

@@ -1,7 +1,7 @@
 /**
- * The boundary of the agent core: every event it takes and every effect it asks for. The core owns frameworks, tasks,
- * status updates, registration and their timers; the shell owns the link, the containerizer and the checkpoint's file.
- * Effects keep their order within their kind; see base/core.ts.
+ * The events that the agent core consumes and the effects that it emits. The core owns frameworks, tasks, status
+ * updates, registration and their timers; the shell owns the link, the containerizer and the checkpoint file. Effects
+ * keep their order within their kind; see base/core.ts.
  */
 import type { Rejection } from '../../../base/rejection.js';
 import type {
@@ -23,16 +23,16 @@ export interface CheckpointState {
   readonly frameworks: readonly checkpoint.Framework[];
   readonly executors: readonly checkpoint.Executor[];
   readonly tasks: readonly checkpoint.Task[];
-  /** Of each task in order of position. */
+  /** Pending updates, ordered by position within each task. */
   readonly updates: readonly checkpoint.PendingUpdate[];
   readonly containers: readonly checkpoint.Container[];
   /** Dynamic reservations and volumes. */
   readonly resources: readonly mesos.Resource[];
-  /** In no order; at most one is pending. */
+  /** Unordered. At most one is pending. */
   readonly operations: readonly checkpoint.Operation[];
 }
 
-/** What became of a checkpointed container, as the containerizer found it. */
+/** The state of a checkpointed container, as found by the containerizer during recovery. */
 export type ContainerFate =
   | {
       readonly state: 'running';
@@ -42,27 +42,27 @@ export type ContainerFate =
     }
   | { readonly state: 'ended'; readonly termination: ContainerTermination };
 
-/** Where others find the agent; a lease may give its machine another address while it runs. */
+/** The agent's advertised address, which a DHCP lease can change at runtime. */
 export interface AgentPlace {
   readonly ip: string;
   readonly hostname: string;
 }
 
-/** A task may have one of each: a check tells what it finds, a health check may cost the task its life. */
+/** A task may have one of each. A check only reports its result; a failing health check can kill the task. */
 export type CheckKind = 'check' | 'health';
 
-/** What one run of a check found. */
+/** The result of one check run. */
 export type CheckFinding =
-  /** `said`: the last line of its output. */
+  /** `said` is the last line of the command's output. */
   | { readonly kind: 'exited'; readonly exitCode: number; readonly said?: string | undefined }
   | { readonly kind: 'answered'; readonly statusCode: number }
   | { readonly kind: 'connected'; readonly succeeded: boolean; readonly why?: string | undefined }
-  /** It had its chance and no result, as when its time was over. */
+  /** The check ran without a result, for example because it timed out. */
   | { readonly kind: 'failed'; readonly message: string }
-  /** The agent could not look: this says nothing about the task. */
+  /** The agent could not run the check. This implies nothing about the task. */
   | { readonly kind: 'unavailable'; readonly message: string };
 
-/** Answers `check`, once. */
+/** The result of a `check` effect, sent exactly once. */
 export interface CheckEnded {
   readonly kind: 'check-ended';
   readonly containerId: string;
@@ -71,24 +71,24 @@ export interface CheckEnded {
   readonly finding: CheckFinding;
 }
 
-/** Where the old driver in the program of an executor listens. */
+/** The libprocess address of an executor's v0 driver. */
 export interface DriverAddress {
   readonly frameworkId: string;
   readonly executorId: string;
   readonly containerId: string;
   /** `id@ip:port`. */
   readonly pid: string;
-  /** It spoke TLS, and is spoken to in the same way. */
+  /** Whether the driver connected with TLS, in which case the agent uses TLS too. */
   readonly isEncrypted: boolean;
 }
 
-/** Who has sent a message of the old driver protocol. */
+/** The sender of a v0 driver message. */
 export interface DriverSender extends Pick<DriverAddress, 'pid' | 'isEncrypted'> {
-  /** Whose secret it has shown; undefined: none is asked for. */
+  /** The container that the sender authenticated as. Undefined if authentication is not required. */
   readonly containerId: string | undefined;
 }
 
-/** Of the program of an executor that is on the old driver. Every update in it has a uuid. */
+/** A call from an executor that uses the v0 driver. Every update in it has a uuid. */
 export interface DriverCall {
   readonly kind: 'driver-call';
   readonly from: DriverSender;
@@ -97,30 +97,30 @@ export interface DriverCall {
   readonly isReturn: boolean;
 }
 
-/** What a driver is told, with all that its messages repeat. */
+/** An event for a v0 driver, with the agent and framework info that its wire messages include. */
 export interface DriverLetter {
   readonly to: DriverAddress;
-  /** What other programs are told, or one of two things that they have no need of. */
+  /** A v1 executor event, or one of the two events that exist only for drivers. */
   readonly event: executor.Event | { readonly type: 'RECONNECT' } | { readonly type: 'REREGISTERED' };
   readonly agent: mesos.AgentInfo;
   readonly framework: mesos.FrameworkInfo;
 }
 
 export type AgentEvent =
-  /** Once, first. Containers of the checkpoint that are not in `fates` are gone without a trace. */
+  /** The first event, sent once. Checkpointed containers missing from `fates` are lost. */
   | {
       readonly kind: 'recovered';
       readonly checkpoint: CheckpointState;
       readonly fates: ReadonlyMap<string, ContainerFate>;
     }
-  /** `place`: undefined if it is where it was. */
+  /** `place` is undefined if the agent's address is unchanged. */
   | { readonly kind: 'link-up'; readonly welcome: link.Welcome; readonly place?: AgentPlace | undefined }
   | { readonly kind: 'link-lost' }
   /** Sequence and term were checked by the link. */
   | { readonly kind: 'frame'; readonly frame: link.MasterFrame }
   /**
-   * The containerizer holds the task before its first instruction; answered by `release-launch` or `abort-launch`. `networks`: with the
-   * addresses that it has there; undefined: it has the machine's.
+   * The container exists, and its command waits for `release-launch` or `abort-launch`. `networks` has its addresses,
+   * and is undefined on the host network.
    */
   | {
       readonly kind: 'container-starting';
@@ -129,14 +129,14 @@ export type AgentEvent =
     }
   /** Sent before the container of a task with Docker semantics starts. */
   | { readonly kind: 'image-inspected'; readonly containerId: string; readonly image: checkpoint.TaskImage }
-  /** `networks`: where it has got them only now. */
+  /** `networks` is set if the addresses were not known at `container-starting`. */
   | ({ readonly kind: 'container-launched'; readonly containerId: string } & Pick<
       ContainerProcess,
       'pid' | 'networks' | 'description'
     >)
   /** The image or the files that a launch waits for have advanced. `message` describes how far they are. */
   | { readonly kind: 'download-progress'; readonly containerId: string; readonly message: string }
-  /** Nothing is left of it. */
+  /** The launch failed, and the container has been cleaned up. */
   | {
       readonly kind: 'container-launch-failed';
       readonly containerId: string;
@@ -145,19 +145,19 @@ export type AgentEvent =
       readonly failureCause?: LabelledCause | undefined;
     }
   | { readonly kind: 'container-terminated'; readonly termination: ContainerTermination }
-  /** Answers `terminate-container`, also where it failed. */
+  /** The result of `terminate-container`, sent even if signaling failed. */
   | { readonly kind: 'container-signalled'; readonly containerId: string }
   | CheckEnded
-  /** Answers `change-volumes`. `failure`: why nothing was changed. */
+  /** The result of `change-volumes`. If `failure` is set, nothing changed. */
   | { readonly kind: 'volumes-changed'; readonly uuid: Uint8Array; readonly failure: string | undefined }
-  /** Of the program of an executor; `id` names the call and, of a SUBSCRIBE, its stream. Answered by `answer-executor`. */
+  /** A v1 executor call, answered by `answer-executor`. `id` identifies the call and, for SUBSCRIBE, its stream. */
   | { readonly kind: 'executor-call'; readonly id: number; readonly call: executor.Call }
-  /** By the program, or because it does not read. */
+  /** The executor closed its stream, or was disconnected for not reading it. */
   | { readonly kind: 'executor-stream-closed'; readonly id: number }
   | DriverCall
-  /** What the driver in this container was told may not have arrived. */
+  /** The link to this container's driver broke, so messages may have been lost. */
   | { readonly kind: 'driver-lost'; readonly containerId: string }
-  /** Answers `resize-container`. `failure`: why its limits are not what they should be. */
+  /** The result of `resize-container`. `failure` explains why the limits were not applied. */
   | {
       readonly kind: 'container-resized';
       readonly containerId: string;
@@ -165,20 +165,20 @@ export type AgentEvent =
       /** The ids of the tasks whose volumes could not be attached, each with the cause. */
       readonly volumeFailures?: ReadonlyMap<string, string> | undefined;
     }
-  /** Answers `resize-task`. `failure`: why nothing has changed. */
+  /** The result of `resize-task`. If `failure` is set, nothing changed. */
   | { readonly kind: 'task-resized'; readonly uuid: Uint8Array; readonly failure: string | undefined }
   /**
-   * What the machine has run out of, in words; undefined: it has what a new task needs. Repeated at each check while the machine is full.
-   * `isCheckpointBlocked`: commits are waiting for disk space.
+   * `full` describes the exhausted host resource, or is undefined once new tasks can run. The event repeats at each
+   * check while the host is full. `isCheckpointBlocked` means that commits are waiting for disk space.
    */
   | {
       readonly kind: 'machine-full';
       readonly full: string | undefined;
       readonly isCheckpointBlocked?: boolean | undefined;
     }
-  /** What the agent lends on top of what it has: all of it, revocable. */
+  /** The new total of oversubscribed (revocable) resources. */
   | { readonly kind: 'lending'; readonly resources: readonly mesos.Resource[] }
-  /** Others need what this executor was lent. Ignored if it has another container by now. `message`: for its scheduler. */
+  /** Preempts a revocable executor, unless it has a different container by now. `message` goes to its scheduler. */
   | {
       readonly kind: 'preempt';
       readonly frameworkId: string;
@@ -191,7 +191,7 @@ export type AgentEvent =
   /** Runs due timers. */
   | { readonly kind: 'tick' };
 
-/** One row of the checkpoint. Removing what is absent is no error. */
+/** A change to the checkpoint. Removing a missing row is not an error. */
 export type CheckpointChange =
   | { readonly kind: 'put-agent'; readonly agent: checkpoint.Agent }
   | { readonly kind: 'put-framework'; readonly framework: checkpoint.Framework }
@@ -199,7 +199,7 @@ export type CheckpointChange =
   | { readonly kind: 'put-executor'; readonly executor: checkpoint.Executor }
   | { readonly kind: 'remove-executor'; readonly frameworkId: string; readonly executorId: string }
   | { readonly kind: 'put-task'; readonly task: checkpoint.Task }
-  /** Its updates go with it. */
+  /** Also removes the task's updates. */
   | { readonly kind: 'remove-task'; readonly frameworkId: string; readonly taskId: string }
   | { readonly kind: 'put-update'; readonly update: checkpoint.PendingUpdate }
   | {
@@ -210,17 +210,17 @@ export type CheckpointChange =
     }
   | { readonly kind: 'put-container'; readonly container: checkpoint.Container }
   | { readonly kind: 'remove-container'; readonly containerId: string }
-  /** All of the dynamic reservations and volumes. */
+  /** Replaces all dynamic reservations and volumes. */
   | { readonly kind: 'put-resources'; readonly resources: readonly mesos.Resource[] }
   | { readonly kind: 'put-operation'; readonly operation: checkpoint.Operation }
   | { readonly kind: 'remove-operation'; readonly uuid: Uint8Array }
-  /** Everything but the reservations and volumes, which outlive the agent's id. */
+  /** Removes everything except reservations and volumes, which outlive the agent id. */
   | { readonly kind: 'clear' };
 
 /**
- * What a change must outlive before the effects that depend on it are released. `machine`: a power failure. `process`:
- * only this process; enough for what loses its meaning with a reboot (which containers run, why one is being killed)
- * and for forgetting something that may safely be told twice.
+ * What a change must survive before dependent effects run. `machine` survives a power failure. `process` survives only
+ * a process crash. That suffices for state that a reboot invalidates (running containers, kill intents) and for
+ * deleting messages that may safely be sent twice.
  */
 export type Durability = 'machine' | 'process';
 
@@ -231,16 +231,16 @@ export type AgentEffect =
       readonly change: CheckpointChange;
       readonly durability: Durability;
     }
-  /** Goes nowhere when the link is down: what matters is sent again after re-registration. */
+  /** Dropped while the link is down. Important messages are resent after reregistration. */
   | { readonly type: 'afterPersist'; readonly kind: 'send'; readonly frame: AgentMessage }
   /** A pong, or the report that the agent is full. Neither may wait for a disk that is full or slow. */
   | { readonly type: 'now'; readonly kind: 'send'; readonly frame: Pick<AgentMessage, 'pong' | 'update_agent'> }
-  /** The task's first instruction may run. */
+  /** Lets the container's command start. */
   | { readonly type: 'afterPersist'; readonly kind: 'release-launch'; readonly containerId: string }
   /** SIGTERM. */
   | { readonly type: 'afterPersist'; readonly kind: 'terminate-container'; readonly containerId: string }
   | { readonly type: 'afterPersist'; readonly kind: 'destroy-container'; readonly containerId: string }
-  /** Changes what a running container may use. */
+  /** Changes a running container's requests and limits. */
   | {
       readonly type: 'now';
       readonly kind: 'resize-container';
@@ -249,21 +249,21 @@ export type AgentEffect =
       /** Undefined for the built-in executor, whose tasks have containers of their own. */
       readonly volumes?: TaskVolumeRequest | undefined;
     }
-  /** Gives a task another size, or tells why not. */
+  /** Resizes a task. The result is `task-resized`. */
   | {
       readonly type: 'afterPersist';
       readonly kind: 'resize-task';
-      /** Of the order. */
+      /** The id of the master's resize request. */
       readonly uuid: Uint8Array;
-      /** The one its program runs in. */
+      /** The container that the task runs in. */
       readonly containerId: string;
       readonly size: ContainerSize;
-      /** Of the one without a process around it, with that. */
+      /** For a group task, the new size of the parent container, including this task. */
       readonly outerSize?: ContainerSize | undefined;
-      /** Only whether it could be. */
+      /** If true, this is a dry run. */
       readonly isTrial: boolean;
     }
-  /** `rejection` undefined: it is accepted, a SUBSCRIBE by a stream. */
+  /** Responds to an executor call. Without `rejection` it is accepted, and a SUBSCRIBE opens a stream. */
   | {
       readonly type: 'now';
       readonly kind: 'answer-executor';
@@ -276,33 +276,33 @@ export type AgentEffect =
       readonly stream: number;
       readonly event: executor.Event;
     }
-  /** After what it was told. */
+  /** Closes the stream after all earlier events. */
   | { readonly type: 'afterPersist'; readonly kind: 'end-executor-stream'; readonly stream: number }
   | { readonly type: 'afterPersist' | 'now'; readonly kind: 'tell-driver'; readonly letter: DriverLetter }
-  /** Its executor has ended. */
+  /** Releases the driver link of an exited executor. */
   | { readonly type: 'afterPersist'; readonly kind: 'forget-driver'; readonly containerId: string }
-  /** It is no executor's: it is told to shut down. */
+  /** Sends a shutdown to a driver that belongs to no executor. */
   | { readonly type: 'now'; readonly kind: 'dismiss-driver'; readonly from: DriverSender }
-  /** Makes and destroys the directories of volumes, all or none; again if it was asked before a crash. */
+  /** Creates and destroys volume directories, all or none. It may be repeated after a crash. */
   | {
       readonly type: 'afterPersist';
       readonly kind: 'change-volumes';
-      /** Of the operation. */
+      /** The operation's uuid. */
       readonly uuid: Uint8Array;
       readonly create: readonly Volume[];
       readonly destroy: readonly Volume[];
     }
-  /** The master gave this agent its id: directories named after it may be made. */
+  /** The master has assigned the agent id, so directories named after it may be created. */
   | { readonly type: 'afterPersist'; readonly kind: 'admitted'; readonly agentId: string }
   | { readonly type: 'afterPersist'; readonly kind: 'end'; readonly end: CoreEnd }
-  /** Begin to make the container; its first instruction waits for `release-launch`. */
+  /** Starts creating the container. Its command waits for `release-launch`. */
   | { readonly type: 'now'; readonly kind: 'launch'; readonly launch: LaunchRequest }
-  /** Give the launch up if it was not released yet; `container-launch-failed` follows then. */
+  /** Aborts a launch that has not been released, which results in `container-launch-failed`. */
   | { readonly type: 'now'; readonly kind: 'abort-launch'; readonly containerId: string }
   | { readonly type: 'now'; readonly kind: 'check'; readonly check: CheckRequest }
   | { readonly type: 'now'; readonly kind: 'reconnect'; readonly detail: string }
   | { readonly type: 'now'; readonly kind: 'registered' }
-  /** The sandbox may be collected; `over`: up to which directory above it nothing else is needed. */
+  /** Allows garbage collection of the sandbox. `over` is the highest directory level that is no longer in use. */
   | {
       readonly type: 'now';
       readonly kind: 'retire-sandbox';
@@ -322,7 +322,7 @@ export type AgentEffect =
 /** An AgentFrame without its envelope: exactly one member is set. */
 export type AgentMessage = Omit<link.AgentFrame, 'channel' | 'sequence' | 'term'>;
 
-/** What a container may use. */
+/** A container's resource requests and limits. */
 export type ContainerSize = Pick<ContainerSpec, 'requests' | 'limits'>;
 
 /** The tasks whose persistent volumes must be in the sandbox of a custom executor. The volumes of all its other tasks are detached. */
@@ -336,29 +336,29 @@ export interface TaskVolumeRequest {
 export interface OuterPlace {
   readonly executorId: string;
   readonly containerId: string;
-  /** As the executor asks for them, for all of its tasks. */
+  /** The networks that the executor requests for all its tasks. */
   readonly networks: readonly mesos.NetworkInfo[];
-  /** That of all who share these networks and name none. */
+  /** The default hostname of tasks that share these networks. */
   readonly hostname?: string | undefined;
-  /** Of the executor, whose persistent volumes its tasks can see. */
+  /** The executor's resources, whose persistent volumes its tasks can access. */
   readonly resources: readonly mesos.Resource[];
 }
 
-/** Where a task is, as its program and those beside it need to know. */
+/** Identifies a task and its container for launches, checks and exec processes. */
 export interface TaskPlace {
   readonly containerId: string;
   readonly agentId: string;
   readonly framework: mesos.FrameworkInfo;
   readonly task: mesos.TaskInfo;
-  /** The container that this one lives in, and its executor, which is the built-in one; undefined: it stands by itself. */
+  /** The built-in executor's container that this one is nested in. Undefined for a top-level container. */
   readonly within?: OuterPlace | undefined;
 }
 
-/** `task` is the one that the container is launched for. */
+/** A request to launch a container for `task`. */
 export interface LaunchRequest extends TaskPlace {
-  /** Whose program runs in it; undefined: that of the task. */
+  /** The custom executor to run. If undefined, the task's command runs. */
   readonly executor?: mesos.ExecutorInfo | undefined;
-  /** Of the container that it lives in, with this one. */
+  /** The size of the parent container, including this one. */
   readonly outerSize?: ContainerSize | undefined;
 }
 
@@ -371,6 +371,6 @@ export interface CheckRequest extends TaskPlace {
 export type CoreEnd =
   | { readonly kind: 'unregistered' }
   | { readonly kind: 'shut-down'; readonly message: string }
-  /** Another process is this agent. What this one has is left as it is. */
+  /** Another process uses this agent id. This process exits without touching its tasks or state. */
   | { readonly kind: 'duplicate'; readonly message: string }
   | { readonly kind: 'failed'; readonly message: string };

@@ -1,4 +1,4 @@
-/** What a check found, as a verdict on health and in words. Pure. */
+/** Evaluates and formats check results. */
 import type { CheckFinding } from '../protocol.js';
 
 export function isHealthy(finding: CheckFinding): boolean {
@@ -14,7 +14,7 @@ export function isHealthy(finding: CheckFinding): boolean {
   }
 }
 
-/** `it answered 503`, `connecting failed: refused`. */
+/** Formats a check result, for example `it answered 503`. */
 export function describeFinding(finding: CheckFinding): string {
   switch (finding.kind) {
     case 'exited':

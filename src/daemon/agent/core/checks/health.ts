@@ -1,24 +1,27 @@
 /**
- * The rules of health checks (docs/protocol.md#checks-of-tasks): which findings count, which are told, which cost the task its
- * life. Pure.
+ * Decides which health check results are ignored, which are reported and which kill the task. See
+ * docs/protocol.md#checks-of-tasks.
  */
 import type { TaskChecks } from '../model/task-checks.js';
 import type { HealthTerms } from './timing.js';
 
 export interface HealthVerdict {
   readonly checks: TaskChecks;
-  /** What the scheduler is told; undefined: nothing new. */
+  /** The health to report to the scheduler. Undefined if no update is needed. */
   readonly healthy?: boolean | undefined;
   readonly kill: boolean;
 }
 
-/** `told`: the health in the last status of the task. */
+/** Handles a passed check. `told` is the health in the task's latest status. */
 export function onHealthy(checks: TaskChecks, told: boolean | undefined): HealthVerdict {
   const healthy = told === true ? undefined : true;
   return { checks: { ...checks, failures: 0, hasBeenHealthy: true }, healthy, kill: false };
 }
 
-/** Each failure that counts is told. `elapsedMs`: since the task began to run. */
+/**
+ * Handles a failed check. Every failure outside the grace period is reported. `elapsedMs` is the time since the task
+ * started running.
+ */
 export function onUnhealthy(checks: TaskChecks, terms: HealthTerms, elapsedMs: number): HealthVerdict {
   const isStarting = !checks.hasBeenHealthy && terms.graceMs > 0 && elapsedMs <= terms.graceMs;
   if (isStarting) return { checks, kill: false };

@@ -1,6 +1,6 @@
 /**
- * Checks and health checks of tasks while they run: when each is due, and what its scheduler hears of what it found. One run
- * follows the other; a task that is being killed is checked no more. See docs/protocol.md#checks-of-tasks.
+ * Schedules the checks and health checks of running tasks and reports their results. Runs of one check never overlap,
+ * and they stop when the task is being killed. See docs/protocol.md#checks-of-tasks.
  */
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { MAX_PENDING_CHECK_UPDATES, MIN_CHECK_INTERVAL_MS } from '../limits.js';
@@ -17,7 +17,7 @@ import { healthTermsOf, timingOf } from './timing.js';
 
 const KINDS: readonly CheckKind[] = ['check', 'health'];
 
-/** The task runs, for the first time or still after a restart of the agent. */
+/** Starts the checks of a task that began running or was recovered after an agent restart. */
 export function beginChecks(context: TaskContext, task: TaskRun): void {
   if (KINDS.every((kind) => timingOf(checksOf(task), kind) === undefined)) return;
   const { now, options, out } = context;
@@ -29,7 +29,7 @@ export function beginChecks(context: TaskContext, task: TaskRun): void {
   for (const kind of KINDS) {
     const timing = timingOf(checksOf(task), kind);
     if (timing === undefined) continue;
-    // Not all tasks of an agent that comes back at the same moment.
+    // Add jitter so that recovered tasks are not all checked at once.
     const spreadMs = isBack ? options.random.next() * timing.intervalMs : 0;
     arm(context, task, kind, Math.max(timing.delayMs - elapsedMs, spreadMs));
   }
@@ -57,7 +57,7 @@ export function onCheckDue(context: TaskContext, task: TaskRun, kind: CheckKind)
   });
 }
 
-/** Returns whether the task is to be killed for it. What comes too late for its task changes nothing. */
+/** Applies a check result and returns whether the task must be killed. Late results are ignored. */
 export function takeFinding(context: TaskContext, task: TaskRun, kind: CheckKind, finding: CheckFinding): boolean {
   const timing = timingOf(checksOf(task), kind);
   if (timing === undefined || !isChecked(task)) return false;
@@ -88,7 +88,7 @@ function isChecked({ container }: TaskRun): boolean {
   return container.phase === 'running' && container.kill === undefined;
 }
 
-/** Only what differs from what was told last; a check that never worked tells nothing. */
+/** Reports the check status if it changed. A check that never produced a result causes no update. */
 function tellCheck(context: TaskContext, task: TaskRun, finding: CheckFinding): void {
   const { check } = task.info;
   if (check === undefined) return;
@@ -120,7 +120,10 @@ function failureText(failures: number, most: number, finding: CheckFinding): str
   return `Health check failed (${failures} of ${Math.max(1, most)}): ${describeFinding(finding)}`;
 }
 
-/** A scheduler that is away for long does not fill the disk: the newest is told when it has taken in some. */
+/**
+ * Sends a check update unless too many are unacknowledged, so that a disconnected scheduler cannot fill the disk. The
+ * latest result is reported once the backlog shrinks.
+ */
 function tell(context: TaskContext, task: TaskRun, news: Partial<mesos.TaskStatus>): void {
   const pending = context.streams.countOf(task.frameworkId, task.taskId);
   if (pending < MAX_PENDING_CHECK_UPDATES) reportAgain(context, task, news);

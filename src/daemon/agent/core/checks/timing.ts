@@ -1,4 +1,4 @@
-/** When the checks of a task run and how much they may find wrong, with the defaults of Mesos. Pure. */
+/** Timing and failure thresholds of task checks, with the Mesos defaults. */
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { MAX_CHECK_TIMEOUT_MS, MIN_CHECK_INTERVAL_MS } from '../limits.js';
 import type { CheckKind } from '../protocol.js';
@@ -12,12 +12,12 @@ export interface CheckTiming {
 }
 
 export interface HealthTerms {
-  /** From the start of the task: failures before the first success do not count. */
+  /** Period after the task starts in which failures are ignored, until the first success. */
   readonly graceMs: number;
   readonly consecutiveFailures: number;
 }
 
-/** undefined: the task has no such check. */
+/** Returns the check's timing, or undefined if the task has no check of this kind. */
 export function timingOf(
   task: Pick<mesos.TaskInfo, 'check' | 'health_check'>,
   kind: CheckKind,

@@ -1,4 +1,4 @@
-/** Calls of the programs of executors: who may say what, and the answer to each. See docs/protocol.md#executor-calls. */
+/** Validates and dispatches calls from custom executors. See docs/protocol.md#executor-calls. */
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
 import type * as executor from '../../../../wire/gen/executor.js';
 import type { ExecutorProgram } from '../model/executor-program.js';
@@ -13,10 +13,10 @@ export interface Speaker {
   readonly program: ExecutorProgram;
 }
 
-/** The call is well formed. `id`: as in the event. */
+/** Handles a well-formed call. `id` is the request id from the event. */
 export function handleExecutorCall(context: TaskContext, id: number, call: executor.Call): void {
   const speaker = findSpeaker(context, call);
-  // Whoever says no more than that it lives need not be known.
+  // Heartbeats are accepted even from unknown executors.
   const rejection = isRejection(speaker) && call.type !== 'HEARTBEAT' ? speaker : undefined;
   context.out.emit({ type: 'now', kind: 'answer-executor', id, rejection });
   if (isRejection(speaker)) return;
@@ -37,7 +37,10 @@ function findSpeaker({ state }: TaskContext, call: executor.Call): Speaker | Rej
   return { executor: found, program: found.program };
 }
 
-/** May be lost by contract: nobody keeps it for a master that is away. */
+/**
+ * Forwards an executor's message to its scheduler. Delivery is best effort: the message is dropped while the agent is
+ * not registered.
+ */
 export function passToScheduler(
   context: TaskContext,
   { executor_id, framework_id }: executor.Call,

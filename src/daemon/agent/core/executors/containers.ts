@@ -1,4 +1,4 @@
-/** What the containerizer reports, and what follows for executors and tasks. Reports about containers nobody waits for are ignored. */
+/** Applies containerizer events to executors and tasks. Events for unknown containers are ignored. */
 import type { ContainerCheckpoint, ContainerProcess, ContainerTermination } from '../../../../runtime/containerizer.js';
 import { bringsOwnImage } from '../../../../runtime/containerizer-names.js';
 import { beginChecks } from '../checks/run-checks.js';
@@ -40,7 +40,9 @@ export function onImageInspected({ out, state }: TaskContext, containerId: strin
   }
 }
 
-/** Lets its program begin once the container can be found again after a crash; not when it is unwanted by now. */
+/**
+ * Checkpoints the container and then lets its command start. Aborts the launch if the container is no longer wanted.
+ */
 export function onStarting(
   { out, state }: TaskContext,
   record: ContainerCheckpoint,
@@ -61,7 +63,10 @@ export function onLaunched(context: TaskContext, containerId: string, found: Fou
   if (container?.phase === 'launching') becomeRunning(context, container, found);
 }
 
-/** Its process exists: the scheduler hears that the task runs, unless a kill came too late to stop the launch. */
+/**
+ * Marks the container as running and reports TASK_RUNNING, or carries out a kill that arrived too late to abort the
+ * launch.
+ */
 export function becomeRunning(context: TaskContext, container: ContainerRun, found: FoundProcess): void {
   container.phase = 'running';
   container.pid = found.pid;
@@ -75,7 +80,10 @@ export function becomeRunning(context: TaskContext, container: ContainerRun, fou
   } else settleTasks(context, executorOf(context.state, container));
 }
 
-/** That the task runs is told with its group; if it was before, its container is back, or had to be made again. */
+/**
+ * Handles a started group task, whose TASK_RUNNING is sent with its group. A task already in that state was recovered
+ * or relaunched, so its checks resume.
+ */
 function memberRuns(context: TaskContext, tasks: readonly TaskRun[]): void {
   for (const task of tasks) if (task.state === 'TASK_RUNNING') beginChecks(context, task);
   context.state.changedMembers.push(...tasks);
@@ -109,13 +117,16 @@ export function onTerminated(context: TaskContext, termination: ContainerTermina
     else launchMembersAgain(context, executorOf(context.state, container), tasksIn(context.state, container));
     return;
   }
-  // A task so short that its end is known before its beginning.
+  // A short task's exit can arrive before its launch event.
   const isTask = programIn(context.state, container) === undefined;
   if (isTask && container.kill === undefined) reportRunning(context, container);
   endTerminated(context, container, termination);
 }
 
-/** A task ended with its container as its program did; those of an executor had their say before. */
+/**
+ * Terminates the tasks of an exited container. A command task's state follows from the exit status; a custom executor
+ * has had its chance to report its tasks.
+ */
 export function endTerminated(
   context: TaskContext,
   container: ContainerRun,
@@ -125,7 +136,7 @@ export function endTerminated(
   const isAware = isPartitionAware(context, container);
   reportStartingIn(context, container);
   const [task] = tasksIn(context.state, container);
-  // Docker tasks have an executor of their own in Mesos, which says so.
+  // The Docker executor of Mesos says "Container" in its messages.
   const what = bringsOwnImage(task?.info.container) ? 'Container' : 'Command';
   const ofTask = container.parentId === undefined ? outcomeOfTermination : outcomeOfMember;
   const outcome =
@@ -138,10 +149,13 @@ export function endTerminated(
   endContainer(context, container, { ...outcome, failureCause: termination.failureCause }, termination.waitStatus);
 }
 
-/** It may have run and left no trace. A boot ends tasks in one way, whatever was to become of them. */
+/**
+ * Terminates a container that may have run but has no exit record. After a reboot, the outcome is the same regardless
+ * of any pending kill.
+ */
 export function endLost(context: TaskContext, container: ContainerRun, rebooted: boolean): void {
   const verdict = rebooted ? undefined : findVerdict(context, container);
-  // The tasks of a program could have ended any way; that it was to end says nothing of them.
+  // A pending kill of a custom executor does not reveal how its tasks terminated.
   const kill = programIn(context.state, container) === undefined ? container.kill : undefined;
   endContainer(context, container, verdict ?? outcomeOfLostContainer(kill, rebooted));
 }

@@ -1,6 +1,6 @@
 /**
- * Brings tasks to the program of their executor: first its container is made to fit them, then the program is told. The container shrinks
- * again when tasks have ended.
+ * Delivers tasks to custom executors. The container is resized to fit a task before LAUNCH is sent, and shrinks after
+ * tasks terminate.
  */
 import { isTerminal } from '../../../../wire/task-state.js';
 import { MAX_RECEIVED_UUIDS } from '../limits.js';
@@ -27,21 +27,21 @@ export const GROUP_FOR_DRIVER: Outcome = {
     'The executor is on the old driver (MesosExecutorDriver), which knows no task groups: launch its tasks one by one, or use the v1 executor API',
 };
 
-/** Gives a task to an executor that is there. */
+/** Adds a task to an existing executor. */
 export function addToExecutor(
   context: TaskContext,
   framework: FrameworkRecord,
   executor: ExecutorRun,
   task: TaskRun,
 ): void {
-  // Its program may repeat updates of an earlier one with that id.
+  // The executor may resend updates of an earlier task with this id.
   task.receivedUuids = findCompleted(framework, task.taskId)?.receivedUuids ?? [];
   context.out.saveTask(task, 'machine');
   if (task.group !== undefined && executor.program?.driver !== undefined) report(context, task, GROUP_FOR_DRIVER);
   else awaitItsResources(context, framework, executor, task);
 }
 
-/** As in a launch, what a task has been given may still be in the making. */
+/** Holds the task until pending operations have created its reservations and volumes. */
 export function awaitItsResources(
   context: TaskContext,
   framework: FrameworkRecord,
@@ -61,14 +61,17 @@ export function awaitItsResources(
   else context.operations.afterwards(enter);
 }
 
-/** How one of its group ended that was not delivered. */
+/** Returns the outcome of a task in the same group that terminated before delivery, if any. */
 function findFallen({ tasks }: ExecutorRun, { group }: TaskRun): Outcome | undefined {
   const isFallen = (other: TaskRun) => other.group === group && other.delivery !== 'sent' && isTerminal(other.state);
   const fallen = group === undefined ? undefined : [...tasks.values()].find(isFallen)?.statuses.at(-1);
   return fallen && { state: fallen.state, source: 'SOURCE_AGENT', reason: fallen.reason, message: fallen.message };
 }
 
-/** After every change of what the executor has, and when its program begins to listen. */
+/**
+ * Delivers ready tasks and resizes the container for waiting ones. Call it when the executor's tasks change and when it
+ * subscribes.
+ */
 export function settleTasks(context: TaskContext, executor: ExecutorRun): void {
   const { container, program } = executor;
   if (program === undefined || container.phase === 'over' || container.kill !== undefined) return;
@@ -80,7 +83,7 @@ export function settleTasks(context: TaskContext, executor: ExecutorRun): void {
   resize(context, executor);
 }
 
-/** A container that cannot hold its tasks to what they may use is given up. */
+/** Handles the result of a resize. A custom executor whose limits could not be applied is destroyed. */
 export function onResized(
   context: TaskContext,
   { containerId, failure, volumeFailures }: Extract<AgentEvent, { readonly kind: 'container-resized' }>,
@@ -93,7 +96,7 @@ export function onResized(
   if (container === undefined || executor?.program === undefined || fitted === undefined) return;
   executor.program.resizingFor = undefined;
   if (failure !== undefined) {
-    // One that is ending keeps the time that it was given.
+    // A container that is already being killed keeps its grace period.
     if (container.kill !== undefined) return;
     const message = `Failed to update resources for container: ${failure}`;
     killContainer(context, container, { cause: 'RESIZE_FAILED', graceMs: 0, message });
@@ -141,7 +144,10 @@ function deliver(context: TaskContext, executor: ExecutorRun, program: ExecutorP
   );
 }
 
-/** From earlier tasks with its id, whose updates the driver may repeat (repeated-updates.ts). */
+/**
+ * Records how to recognize updates of earlier tasks with the same id, which the driver may resend
+ * (repeated-updates.ts).
+ */
 function setApart(task: TaskRun, { past }: ProgramDriver): void {
   const mark = findMark(past, task.taskId);
   task.namesakesUntil = mark?.time;

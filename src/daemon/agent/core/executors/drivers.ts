@@ -1,6 +1,7 @@
 /**
- * Programs of executors on the old driver. They make the same calls and hear the same events as others, but have no stream: the agent
- * writes to their address, and where that may have failed it is the agent who calls them back. See src/daemon/agent/DESIGN.md#executors-on-the-old-driver.
+ * Handles executors that use the v0 driver. They share calls and events with v1 executors but have no stream: the agent
+ * sends to their address and asks them to reconnect if delivery may have failed. See
+ * src/daemon/agent/DESIGN.md#executors-on-the-old-driver.
  */
 import { formatDuration } from '../../../../base/text/duration.js';
 import type * as executor from '../../../../wire/gen/executor.js';
@@ -26,7 +27,9 @@ interface Caller extends Speaker {
   readonly framework: FrameworkRecord;
 }
 
-/** Nothing is answered: who is not wanted is told to shut down, what else makes no sense is dropped. */
+/**
+ * Handles a driver call, which has no response. Unexpected drivers receive a shutdown; other invalid calls are dropped.
+ */
 export function handleDriverCall(context: TaskContext, event: DriverCall): void {
   const { call, from, isReturn } = event;
   const caller = findCaller(context, event);
@@ -52,7 +55,7 @@ function findCaller({ state }: TaskContext, { call, from }: DriverCall): Caller 
   return isMeant ? { framework, executor, program: executor.program } : undefined;
 }
 
-/** Nobody has spoken for it yet, in either protocol, to whatever agent process. */
+/** Whether the executor has never registered, through either protocol or with any earlier agent process. */
 function isExpected({ program }: Speaker): boolean {
   return program.driver === undefined && !program.hasSubscribed && !program.gotTask;
 }
@@ -77,7 +80,7 @@ function register(context: TaskContext, caller: Caller, { from: { isEncrypted, p
   catchUp(context, framework, caller, {});
 }
 
-/** An update is taken also before the driver is back: its program may end before that. */
+/** Dispatches a known driver's call. Updates are accepted before it reregisters, because it may exit first. */
 function takeCall(context: TaskContext, caller: Caller, driver: ProgramDriver, call: executor.Call): void {
   const { message, subscribe, update } = call;
   if (subscribe !== undefined) reregister(context, caller, driver, subscribe);
@@ -99,7 +102,7 @@ function reregister(
   { unacknowledged_tasks, unacknowledged_updates = [] }: executor.Call_Subscribe,
 ): void {
   const { executor, framework, program } = caller;
-  // It answers each recall. A later answer does not know the tasks that were sent since the first.
+  // The driver answers every Reconnect. Later answers omit the tasks sent since the first.
   if (program.hasSubscribed) return;
   program.hasSubscribed = true;
   context.timers.cancel(program.timer);
@@ -108,13 +111,16 @@ function reregister(
   tellDriver(context, driver, isEnding ? { type: 'SHUTDOWN' } : { type: 'REREGISTERED' });
   for (const { status } of unacknowledged_updates) noteUpdate(driver.past, status);
   const { fresh, old } = sortRepeated(executor, unacknowledged_updates);
-  // Before any task is sent: a driver has the id of an earlier one until that is acknowledged, and ends at an id that it has.
+  // Acknowledge before sending tasks: a driver retains a task id until it is acknowledged, and aborts on a duplicate.
   for (const { status } of old) acknowledge(context, program, status);
   if (isEnding) for (const { status } of fresh) takeUpdate(context, caller, status);
   else catchUp(context, framework, caller, { unacknowledged_tasks, unacknowledged_updates: fresh });
 }
 
-/** What it was told may be lost. It is called back as after a restart of the agent, a moment later: mostly its program has ended. */
+/**
+ * Handles a broken link, on which messages may have been lost. Reconnect is sent after a short delay, because usually
+ * the executor has exited.
+ */
 export function onDriverLost(context: TaskContext, containerId: string): void {
   const { now, state, timers } = context;
   const container = state.liveContainers.get(containerId);
@@ -126,7 +132,7 @@ export function onDriverLost(context: TaskContext, containerId: string): void {
   awaitRecall(context, executor, program.driver, DRIVER_RECALL_MIN_MS);
 }
 
-/** Again and again until it answers: old ones do so on a connection that is dead. */
+/** Sends Reconnect with backoff until the driver answers. Old drivers may send their answer on a dead connection. */
 export function recallDriver(context: TaskContext, executor: ExecutorRun, waitMs = DRIVER_RECALL_MIN_MS): void {
   const driver = executor.program?.driver;
   if (driver === undefined) return;
@@ -138,7 +144,10 @@ function awaitRecall({ now, timers }: TaskContext, executor: ExecutorRun, driver
   driver.recallTimer = timers.arm(now.monotonicMs + waitMs, { kind: 'driver-recall', executor, waitMs });
 }
 
-/** Nobody could give it a task any more, or end one. One that is ending keeps the time that it was given. */
+/**
+ * Destroys an unreachable executor, which can no longer launch or kill tasks. One that is already being killed keeps
+ * its grace period.
+ */
 export function onDriverAway(context: TaskContext, { container, program }: ExecutorRun): void {
   if (container.kill !== undefined) return;
   const message = `Executor was not reached at ${program?.driver?.address.pid} for ${formatDuration(DRIVER_AWAY_MS)}`;

@@ -1,7 +1,6 @@
 /**
- * The two ends of an executor and its tasks: their container is over (`endContainer`), and the scheduler knows
- * (`completeTask`). Between the two they stay, because the updates must be delivered; a framework that was ordered to end has
- * nobody to tell.
+ * Terminates executors and tasks in two stages: the container exits (`endContainer`), then the scheduler acknowledges
+ * (`completeTask`). Records stay in between so that updates can be delivered, unless the framework is shutting down.
  */
 
 import { present } from '../../../../base/assert.js';
@@ -19,8 +18,8 @@ import { report } from '../tasks/report.js';
 import { endStream, forgetDriver, tellEnd, UNKNOWN_STATUS } from './tell.js';
 
 /**
- * It is gone, and its tasks with it. A container ends once: later ends of the same one change nothing. `waitStatus`: of its first
- * process, if there was one and somebody saw its end.
+ * Marks the container and its tasks as terminated. Repeated calls do nothing. `waitStatus` is the wait status of its
+ * first process, if known.
  */
 export function endContainer(
   context: TaskContext,
@@ -46,7 +45,10 @@ export function endContainer(
     for (const task of tasks) completeTask(context, task);
 }
 
-/** Of one that its framework described, after the last news of its tasks. It is forgotten with the last of them. */
+/**
+ * Reports the exit of a framework-defined executor, after its tasks' final updates. Its record is removed with its last
+ * task.
+ */
 function endExecutor(context: TaskContext, executor: ExecutorRun, status: number = UNKNOWN_STATUS): void {
   const { executorId, frameworkId, program } = executor;
   const info = present(executor.info, 'the executor of a command task ends with it');
@@ -55,7 +57,7 @@ function endExecutor(context: TaskContext, executor: ExecutorRun, status: number
     context.timers.cancel(program.timer);
     endStream(context, program);
     forgetDriver(context, program);
-    // It is remembered for long; its tasks need not be with it.
+    // Completed executors stay in the history, so release the task references.
     program.resizingFor = undefined;
   }
   context.out.saveExecutor(executor, 'machine');
@@ -65,8 +67,8 @@ function endExecutor(context: TaskContext, executor: ExecutorRun, status: number
 }
 
 /**
- * No task of the built-in executor lives. It waits until their ends are acknowledged, as in Mesos: its scheduler hears of them before it hears
- * of the executor, and may launch the next group under it.
+ * Terminates a built-in executor without live tasks once their terminal updates are acknowledged, as in Mesos. The
+ * scheduler thus sees those updates first and can launch another group on the executor.
  */
 export function endIdle(context: TaskContext, executor: ExecutorRun): void {
   if (executor.container.phase === 'over' || liveTasksOf(executor).length > 0) return;
@@ -76,14 +78,14 @@ export function endIdle(context: TaskContext, executor: ExecutorRun): void {
   else executor.idleTimer ??= context.timers.arm(atMs, { kind: 'executor-idle', executor });
 }
 
-/** Nothing is left to wait for, or it has waited long enough. */
+/** Terminates the built-in executor after the last acknowledgement or the idle timeout. */
 export function endBuiltIn(context: TaskContext, executor: ExecutorRun): void {
   executor.container.phase = 'over';
   context.state.endedExecutors += 1;
   endExecutor(context, executor, 0);
 }
 
-/** Nothing to signal any more, nothing to wait for. */
+/** Marks the container as exited and removes its kill timer and checkpoint row. */
 function settleContainer({ out, state, timers }: TaskContext, container: ContainerRun): void {
   container.phase = 'over';
   container.pid = undefined;
@@ -92,7 +94,7 @@ function settleContainer({ out, state, timers }: TaskContext, container: Contain
   out.persist({ kind: 'remove-container', containerId: container.id }, 'process');
 }
 
-/** Forgets the task; with its last task the agent forgets an executor that is over. */
+/** Moves the task to the history, and also a terminated executor whose last task it was. */
 export function completeTask(context: TaskContext, task: TaskRun): void {
   const { out, state, streams } = context;
   const framework = state.frameworks.get(task.frameworkId);
@@ -108,7 +110,7 @@ export function completeTask(context: TaskContext, task: TaskRun): void {
   else if (isBuiltIn(executor)) endIdle(context, executor);
 }
 
-/** With its last executor the agent forgets the framework, too. */
+/** Moves the executor to the history, and also the framework if this was its last executor. */
 export function completeExecutor({ out, state }: TaskContext, framework: FrameworkRecord, executor: ExecutorRun): void {
   const { frameworkId, executorId, container } = executor;
   framework.executors.delete(executorId);

@@ -1,7 +1,7 @@
 /**
- * Task groups under the built-in executor: each task has a container of its own within that of the executor. A group starts as a whole, its
- * tasks run once all of it has launched, and one that fails or is killed takes the others along; other groups of the executor go on. The
- * executor ends after its last task. See docs/protocol.md#task-groups.
+ * Runs task groups under the built-in executor, each task in a nested container. Tasks become TASK_RUNNING once the
+ * whole group has launched. A failed or killed task kills the rest of its group; other groups continue. The executor
+ * terminates after its last task. See docs/protocol.md#task-groups.
  */
 import { present } from '../../../../base/assert.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
@@ -22,10 +22,10 @@ import { failedLaunch, killContainer } from './kill.js';
 import { armCompletion, missingResources, neededOf, renewContainer } from './launch.js';
 import { resize, sizeOf } from './size.js';
 
-/** How a task ends that ends its group. */
+/** Task states that terminate the whole group. */
 const BREAKING: ReadonlySet<mesos.TaskState> = new Set<mesos.TaskState>(['TASK_FAILED', 'TASK_KILLED']);
 
-/** All of them, once what they have been given is there. */
+/** Launches the tasks of a group once their reservations and volumes exist. */
 export function launchMembers(
   context: TaskContext,
   framework: FrameworkRecord,
@@ -46,7 +46,7 @@ export function launchMembers(
   if (!isToWait) startMembers(context, framework, executor, { tasks, needed });
   else
     context.operations.afterwards(() => {
-      // One that was killed meanwhile has ended all.
+      // If one task was killed meanwhile, the whole group has terminated.
       if (tasks.some(({ container }) => !container.waits)) return;
       for (const { container } of tasks) container.waits = false;
       startMembers(context, framework, executor, { tasks, needed });
@@ -72,7 +72,7 @@ function startMembers(
   }
 }
 
-/** Those whose first instruction provably never ran; see `launchAgain`. */
+/** Relaunches group tasks that provably never started. See `launchAgain`. */
 export function launchMembersAgain(context: TaskContext, executor: ExecutorRun, tasks: readonly TaskRun[]): void {
   const framework = present(context.state.frameworks.get(executor.frameworkId), 'an executor has a framework');
   const wanted = tasks.filter(({ container }) => container.kill === undefined);
@@ -85,7 +85,7 @@ export function launchMembersAgain(context: TaskContext, executor: ExecutorRun, 
   if (wanted.length > 0) launchMembers(context, framework, executor, wanted);
 }
 
-/** After each event: what follows for others from what happened to one. */
+/** Propagates task state changes to the rest of each group. Runs after every event. */
 export function settleGroups(context: TaskContext): void {
   const { changedMembers } = context.state;
   for (let task = changedMembers.shift(); task !== undefined; task = changedMembers.shift()) {
@@ -100,13 +100,13 @@ export function settleGroups(context: TaskContext): void {
   }
 }
 
-/** undefined: it has ended, and with its last task it was forgotten. */
+/** Returns undefined if the task's executor has terminated and been removed. */
 function findExecutor({ frameworks }: AgentState, { container, executorId, frameworkId }: TaskRun) {
   const executor = frameworks.get(frameworkId)?.executors.get(executorId);
   return executor?.container.id === container.parentId ? executor : undefined;
 }
 
-/** In the usual time, whatever their own policy says. */
+/** Kills the rest of the group with the default grace period, ignoring their kill policies. */
 function endOthers(context: TaskContext, executor: ExecutorRun, { group, state, taskId }: TaskRun): void {
   const message = `task '${taskId}' of its group ${state === 'TASK_FAILED' ? 'has failed' : 'was killed'}`;
   for (const other of liveTasksOf(executor))
@@ -124,7 +124,10 @@ function beginTogether(context: TaskContext, executor: ExecutorRun, group: strin
   }
 }
 
-/** Its container shrinks when nothing is being made in it, which could not know of that. */
+/**
+ * Terminates an idle executor or shrinks its container. Shrinking waits for launches in progress, which use the old
+ * size.
+ */
 function settleExecutor(context: TaskContext, executor: ExecutorRun): void {
   if (executor.container.phase === 'over') return;
   const live = liveTasksOf(executor);

@@ -1,4 +1,4 @@
-/** A check of a task has ended: a task that was unhealthy too often is killed, in the way in which its scheduler would do it. */
+/** Handles check results. A task with too many health check failures is killed as if by its scheduler. */
 import { takeFinding } from '../checks/run-checks.js';
 import type { CheckEnded } from '../protocol.js';
 import { tasksIn } from '../step/live.js';

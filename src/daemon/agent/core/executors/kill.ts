@@ -1,9 +1,9 @@
 /**
- * Killing one container: SIGTERM, a grace period, then it is destroyed (docs/protocol.md#how-tasks-end). The program of an executor is
- * asked by SHUTDOWN instead, so that it can end its tasks as it should. The intent is
- * recorded before the first signal, so that an agent that restarts in between goes on where it stopped.
+ * Kills a container: SIGTERM, a grace period, then destruction (docs/protocol.md#how-tasks-end). A custom executor
+ * receives SHUTDOWN instead, so that it can stop its tasks cleanly. The intent is checkpointed before the first signal,
+ * so a restarted agent resumes the kill.
  *
- * A container that does not end after it was destroyed is destroyed again.
+ * Destruction is retried until the container exits.
  */
 import { endChecks } from '../checks/run-checks.js';
 import { DESTROY_RETRY_MS } from '../limits.js';
@@ -19,7 +19,7 @@ import { tellProgram } from './tell.js';
 export interface KillRequest {
   readonly cause: KillIntent['cause'];
   readonly graceMs: number;
-  /** What schedulers are told, where the cause does not say it all. */
+  /** Additional explanation for the scheduler's status update. */
   readonly message?: string | undefined;
 }
 
@@ -46,7 +46,7 @@ export function killContainer(context: TaskContext, container: ContainerRun, req
   } else beginKill(context, container);
 }
 
-/** A running container with a kill intent: the first signal, or the one after a restart of the agent. */
+/** Starts killing a running container that has a kill intent, or resumes the kill after an agent restart. */
 export function beginKill(context: TaskContext, container: ContainerRun): void {
   const { kill } = container;
   if (kill === undefined) return;
@@ -61,7 +61,7 @@ export function beginKill(context: TaskContext, container: ContainerRun): void {
   }
   if (kill.cause !== 'MAX_COMPLETION_TIME' && kill.cause !== 'PREEMPTED') announceKill(context, container);
   if (waitMs === 0) {
-    // Its grace was over before the first signal, or while there was no agent: nothing is waited for.
+    // The grace period expired before the first signal or while the agent was down, so skip SIGTERM.
     container.kill = { ...kill, signalled: true };
   } else if (kill.signalled !== true) {
     const nowMs = context.now.unixMs;
@@ -72,19 +72,19 @@ export function beginKill(context: TaskContext, container: ContainerRun): void {
   armDeadline(context, container);
 }
 
-/** How the tasks end of a container whose first instruction never ran. */
+/** Returns the outcome for the tasks of a container whose command never started. */
 export function failedLaunch(context: TaskContext, container: ContainerRun, message: string): Outcome {
   return findVerdict(context, container) ?? outcomeOfFailedLaunch(message, container.kill);
 }
 
-/** How the tasks of an executor end that the agent itself gave up; undefined: it did not. */
+/** Returns the task outcome if the agent itself decided to destroy the executor, and otherwise undefined. */
 export function findVerdict({ state }: TaskContext, { frameworkId, kill }: ContainerRun): Outcome | undefined {
   const framework = state.frameworks.get(frameworkId);
   const isAware = framework !== undefined && hasCapability(framework.info, 'PARTITION_AWARE');
   return outcomeOfVerdict(kill, isAware);
 }
 
-/** SIGTERM was sent, after the disk had taken the record of it: only now does the grace period begin. */
+/** Starts the grace period once SIGTERM has been sent, which happens after the kill intent is checkpointed. */
 export function onSignalled(context: TaskContext, containerId: string): void {
   const container = context.state.liveContainers.get(containerId);
   if (container?.kill?.signalled !== false) return;
@@ -100,7 +100,7 @@ export function onSignalled(context: TaskContext, containerId: string): void {
   armDeadline(context, container);
 }
 
-/** The grace is over, or a destroyed container still has not ended. */
+/** Destroys the container when its grace period expires, or retries an earlier destruction. */
 export function onKillDeadline(context: TaskContext, container: ContainerRun): void {
   if (container.phase !== 'running' || awaitsSignal(container)) return;
   const { now, out, timers } = context;
@@ -133,7 +133,7 @@ function hastenKill(context: TaskContext, container: ContainerRun, request: Kill
   const { kill } = container;
   if (kill === undefined) return;
   const deadlineAtMs = Math.min(kill.deadlineAtMs, kill.startedAtMs + request.graceMs);
-  // A framework that goes takes its tasks with it, whoever was first to want them dead.
+  // Framework removal overrides any earlier kill cause.
   const cause = request.cause === 'FRAMEWORK_REMOVED' ? request.cause : kill.cause;
   if (deadlineAtMs === kill.deadlineAtMs && cause === kill.cause) return;
   const isSooner = deadlineAtMs < kill.deadlineAtMs;
@@ -148,7 +148,7 @@ function saveKill({ out, state }: TaskContext, container: ContainerRun): void {
   else for (const task of tasksIn(state, container)) out.saveTask(task, 'process');
 }
 
-/** With a grace of zero there is nothing to wait for. */
+/** Whether the grace period is waiting for SIGTERM to be sent. Never true for a grace period of zero. */
 function awaitsSignal({ kill }: ContainerRun): boolean {
   return kill?.signalled === false && kill.deadlineAtMs > kill.startedAtMs;
 }
@@ -163,7 +163,10 @@ function armDeadline(context: TaskContext, container: ContainerRun): void {
   else container.killTimer = timers.arm(now.monotonicMs + waitMs, { kind: 'kill-deadline', container });
 }
 
-/** By the wall clock, because it must survive a restart; a clock that was set back never lengthens the grace. */
+/**
+ * Returns the remaining grace period. It uses the wall clock to survive restarts, and is capped in case the clock was
+ * set back.
+ */
 function remainingMs({ now }: TaskContext, kill: KillIntent): number {
   return Math.min(Math.max(0, kill.deadlineAtMs - now.unixMs), kill.deadlineAtMs - kill.startedAtMs);
 }

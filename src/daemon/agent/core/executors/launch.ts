@@ -1,6 +1,6 @@
 /**
- * Starts the container of an executor, for the program of its command task or for its own. Task and container are durable before the first
- * instruction runs, but the container is begun before that, so that making it and writing the checkpoint overlap (DESIGN.md).
+ * Launches the container of a command task or custom executor. The task and container are checkpointed before the
+ * command starts, but container creation overlaps with that write (DESIGN.md).
  */
 import { present } from '../../../../base/assert.js';
 import { checkpointedOf } from '../../../../offers/resources/checkpointed.js';
@@ -22,7 +22,7 @@ import { report } from '../tasks/report.js';
 import { endContainer } from './end.js';
 import { failedLaunch } from './kill.js';
 
-/** What they have been given may still be in the making: a volume of an operation that came before the task. */
+/** Launches the executor, after any earlier operations that may be creating its reservations or volumes. */
 export function launchExecutor(context: TaskContext, framework: FrameworkRecord, executor: ExecutorRun): void {
   const { container, info } = executor;
   context.state.liveContainers.set(container.id, container);
@@ -42,7 +42,7 @@ export function launchExecutor(context: TaskContext, framework: FrameworkRecord,
   });
 }
 
-/** What was reserved or created for them. */
+/** Returns the dynamic reservations and persistent volumes that the tasks or executors need. */
 export function neededOf(infos: readonly { readonly resources?: mesos.Resource[] | undefined }[]): Resources {
   return checkpointedOf(Resources.of(infos.flatMap(({ resources }) => resources ?? [])).unallocated());
 }
@@ -71,7 +71,7 @@ function startLaunch(
   });
 }
 
-/** What was reserved or created for a task and is not here; undefined: all is. */
+/** Returns the outcome for a task whose reservations or volumes are missing, or undefined if all exist. */
 export function missingResources(
   { state: { total } }: TaskContext,
   framework: FrameworkRecord,
@@ -117,8 +117,8 @@ function awaitProgram({ now, options, timers }: TaskContext, executor: ExecutorR
 }
 
 /**
- * For a container whose first instruction provably never ran: nothing is lost by starting over, under a new id. One that was to be killed
- * meanwhile ends instead.
+ * Relaunches, under a new id, a container whose command provably never started. A container with a pending kill is
+ * terminated instead.
  */
 export function launchAgain(context: TaskContext, container: ContainerRun): void {
   const { out, state } = context;
@@ -130,7 +130,7 @@ export function launchAgain(context: TaskContext, container: ContainerRun): void
     return;
   }
   renewContainer(context, container);
-  // The new one fits, and nobody answers for the old one.
+  // The new container has the right size, and the old one's resize will never complete.
   executor.isSizeStale = false;
   if (executor.program !== undefined) executor.program.resizingFor = undefined;
   out.log('info', 'launching a task again that had not begun', { taskId: container.executorId });
@@ -138,7 +138,7 @@ export function launchAgain(context: TaskContext, container: ContainerRun): void
   launchExecutor(context, framework, executor);
 }
 
-/** What is left of the old one is destroyed as an orphan. */
+/** Resets the container record with a new id. The remains of the old container are destroyed as an orphan. */
 export function renewContainer(context: TaskContext, container: ContainerRun): void {
   context.state.liveContainers.delete(container.id);
   context.out.persist({ kind: 'remove-container', containerId: container.id }, 'process');
@@ -148,7 +148,10 @@ export function renewContainer(context: TaskContext, container: ContainerRun): v
   container.networks = undefined;
 }
 
-/** The task's time to complete counts from its launch, also across a restart of the agent. As in Mesos, 0 means no limit. */
+/**
+ * Arms the `max_completion_time` timer, which runs from the launch, even across agent restarts. As in Mesos, 0 means no
+ * limit.
+ */
 export function armCompletion({ now, timers }: TaskContext, task: TaskRun): void {
   const limitMs = durationMs(task.info.max_completion_time);
   if (limitMs === undefined || limitMs === 0 || task.container.kill !== undefined) return;

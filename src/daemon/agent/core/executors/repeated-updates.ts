@@ -1,7 +1,7 @@
 /**
- * Which of the updates that a driver repeats at its return are news. Some drivers never forget one, and hand all that they ever made over in
- * no order: of tasks that are long forgotten here, and more than a task keeps the uuids of. Only those are known by their time, and that
- * is held against other times of the same driver alone: its clock may be wrong, or count in another unit.
+ * Separates new from duplicate updates when a v0 driver reregisters. Some drivers resend every update they ever made,
+ * unordered, including those whose task or uuid the agent no longer has. Only those are classified by timestamp.
+ * Timestamps are compared only with others from the same driver, whose clock may be wrong or use another unit.
  */
 import type * as executor from '../../../../wire/gen/executor.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
@@ -13,13 +13,13 @@ import type { TaskRun } from '../model/task-run.js';
 import { hasReceived } from './updates.js';
 
 export interface RepeatedUpdates {
-  /** To be acknowledged, and told nobody. */
+  /** Duplicates, which are acknowledged but not forwarded. */
   readonly old: executor.Call_Update[];
-  /** In the order of their states, then of their times. */
+  /** New updates, sorted by state and then by timestamp. */
   readonly fresh: executor.Call_Update[];
 }
 
-/** Of a task that has not ended. */
+/** The non-terminal states, in lifecycle order. */
 const STATES: readonly mesos.TaskState[] = ['TASK_STARTING', 'TASK_RUNNING', 'TASK_KILLING'];
 
 export function sortRepeated(executor: ExecutorRun, updates: readonly executor.Call_Update[]): RepeatedUpdates {
@@ -37,7 +37,10 @@ function isNews({ tasks }: ExecutorRun, status: mesos.TaskStatus): boolean {
   return rankOf(status) === rankOf(last) ? timeOf(status) >= timeOf(last) : timeOf(status) > timeOf(last);
 }
 
-/** Those of the very last moment are known by their uuids, until these have to make room. */
+/**
+ * Whether the update belongs to an earlier task with the same id. Updates exactly at the cutoff are identified by uuid
+ * until uuids are evicted.
+ */
 function isOfNamesake({ namesakesUntil, receivedUuids }: TaskRun, status: mesos.TaskStatus): boolean {
   if (namesakesUntil === undefined) return false;
   return receivedUuids.length < MAX_RECEIVED_UUIDS ? timeOf(status) < namesakesUntil : timeOf(status) <= namesakesUntil;

@@ -1,7 +1,7 @@
 /**
- * A task that runs is given other resources, by order of the master. What it had and what it is to have are written down before its container
- * changes, and until that is done the task counts with what covers both, here and in the books of the master. If the agent dies meanwhile, nobody
- * knows how far it came: the next one begins it again.
+ * Resizes a running task at the master's request. The old and new sizes are checkpointed before the container changes.
+ * Until the resize completes, the agent and the master account for the union of both. After a crash, the next agent
+ * process repeats the resize.
  */
 import { formatUuid } from '../../../../base/random.js';
 import { formatExactAmounts } from '../../../../offers/resources/amount-text.js';
@@ -57,7 +57,7 @@ function refusalOf({
   return container.phase === 'running' && isThere ? undefined : 'the task does not run yet';
 }
 
-/** What an earlier agent process did not finish. */
+/** Repeats the resizes that an earlier agent process did not finish. */
 export function resumeResizes(context: TaskContext): void {
   for (const task of liveTasks(context.state)) {
     const { container, resize: left } = task;
@@ -79,7 +79,7 @@ function askContainer(context: TaskContext, task: TaskRun, { after, isTrial, uui
   context.out.emit({ type: 'afterPersist', kind: 'resize-task', uuid, containerId, isTrial, ...sizes });
 }
 
-/** Of the containers that the task has a part of, if it had those resources. */
+/** Returns the sizes of the task's container and of its parent if the task had `resources`. */
 function sizesWith(
   context: TaskContext,
   task: TaskRun,
@@ -91,7 +91,7 @@ function sizesWith(
   return { size: containerSize(undefined, [resized]), outerSize: all };
 }
 
-/** `failure`: why its container is as it was before. */
+/** Handles a resize result. If `failure` is set, the container is unchanged. */
 export function onTaskResized(context: TaskContext, uuid: Uint8Array, failure: string | undefined): void {
   const key = formatUuid(uuid);
   const asked = context.state.resizes.get(key);
@@ -100,7 +100,7 @@ export function onTaskResized(context: TaskContext, uuid: Uint8Array, failure: s
   else if (asked?.task.resize !== undefined) endResize(context, asked.task, asked.task.resize, failure);
 }
 
-/** Of one that has ended nothing is said: its id may be that of another one by now. */
+/** Builds the resize result. It omits a terminated task's resources, because its id may have been reused. */
 function toldOf({ frameworkId, info, state }: TaskRun, uuid: Uint8Array): link.TaskResized {
   const resources = isTerminal(state) ? undefined : info.resources;
   return { framework_id: { value: frameworkId }, task_id: info.task_id, uuid, resources };
@@ -115,7 +115,7 @@ function endResize(
   task.resize = undefined;
   setResources(task, failure === undefined ? after : before);
   const isOver = isTerminal(task.state);
-  // Its framework hears of the size after the master.
+  // The master must learn the new size before the framework does.
   tellResized(context, { ...toldOf(task, uuid), failure: isOver ? ENDED : failure });
   if (isOver) return;
   context.out.saveTask(task, 'machine');
@@ -145,7 +145,7 @@ function describeChange(before: readonly mesos.Resource[], after: readonly mesos
   return `Resized: ${changes.join(', ')}`;
 }
 
-/** Whoever came meanwhile counted on what covers both. */
+/** Recomputes the executor's size, because tasks launched during the resize assumed the union of both sizes. */
 function fitOthers(context: TaskContext, task: TaskRun): void {
   const executor = executorOf(context.state, task.container);
   executor.isSizeStale = true;
@@ -154,7 +154,10 @@ function fitOthers(context: TaskContext, task: TaskRun): void {
   else resize(context, executor);
 }
 
-/** A registration may have told the master of both sizes: it hears which one it is once it has answered. */
+/**
+ * Sends the result to the master, or queues it until registration completes, because the registration may have reported
+ * the union of both sizes.
+ */
 function tellResized(context: TaskContext, resized: link.TaskResized): void {
   if (context.state.registered) sendWhenDurable(context, { task_resized: resized });
   else context.state.untoldResizes.push(resized);

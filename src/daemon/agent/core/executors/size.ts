@@ -1,4 +1,4 @@
-/** Makes the container of an executor fit the tasks that it has now. */
+/** Resizes an executor's container to fit its current tasks. */
 import { hasPersistentVolume } from '../../../../runtime/volumes/task-volume-uses.js';
 import { containerSize } from '../model/container-size.js';
 import type { ExecutorRun } from '../model/executor-run.js';
@@ -7,7 +7,7 @@ import type { ContainerSize, TaskVolumeRequest } from '../protocol.js';
 import { liveTasksOf } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
 
-/** `changed`: what counts in place of what some tasks are now. */
+/** Returns the size for the executor and its live tasks. `changed` overrides the TaskInfo of some tasks. */
 export function sizeOf(
   { options }: TaskContext,
   executor: ExecutorRun,

@@ -1,6 +1,6 @@
 /**
- * What it takes to end a task, or an executor with all it has. The program of a command task is all there is of its executor: either way
- * its container is killed. The program of another executor is told, and ends the task itself. The built-in one ends with its last task.
+ * Stops tasks and executors. For a command task, either kills its container. A custom executor receives an event and
+ * stops the task itself. The built-in executor terminates with its last task.
  */
 import { bringsOwnImage } from '../../../../runtime/containerizer-names.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
@@ -21,13 +21,13 @@ import { type KillRequest, killContainer } from './kill.js';
 import { tellProgram } from './tell.js';
 
 export interface StopRequest extends KillRequest {
-  /** What the program of an executor is told of the grace; undefined: it knows by itself. */
+  /** The kill policy sent to a custom executor. If undefined, the executor chooses the grace period. */
   readonly policy?: mesos.KillPolicy | undefined;
 }
 
 export function stopTask(context: TaskContext, task: TaskRun, request: StopRequest): void {
   const program = programIn(context.state, task.container);
-  // The built-in executor of Mesos listens to the first kill only.
+  // The default executor of Mesos honors only the first kill.
   if (task.container.parentId !== undefined && task.container.kill !== undefined && request.cause === 'SCHEDULER')
     return;
   if (program === undefined) killContainer(context, task.container, request);
@@ -58,26 +58,32 @@ export function tellKill(context: TaskContext, program: ExecutorProgram, { info,
   tellProgram(context, program, { type: 'KILL', kill });
 }
 
-/** Its tasks were killed before it got one: nobody needs it. One that had a task may wait for the next. */
+/**
+ * Whether all of the executor's tasks were killed before it received any. An executor that has had a task may stay
+ * idle.
+ */
 export function isUnused(executor: ExecutorRun, program: ExecutorProgram): boolean {
   return !program.gotTask && liveTasksOf(executor).length === 0;
 }
 
-/** Grace of a KILL call: the call's own policy, else the task's, else 3 s; in a Docker container what executors have to shut down. */
+/**
+ * Returns a KILL call's grace period: the call's policy, then the task's, then 3 s. Docker containers default to the
+ * executor shutdown grace period.
+ */
 export function killGraceMs({ options }: TaskContext, { info }: TaskRun, policy: mesos.KillPolicy | undefined): number {
   const { executorShutdownGracePeriodMs } = options.config;
   const defaultMs = bringsOwnImage(info.container) ? executorShutdownGracePeriodMs : DEFAULT_KILL_GRACE_MS;
   return durationMs(policy?.grace_period) ?? durationMs(info.kill_policy?.grace_period) ?? defaultMs;
 }
 
-/** It, its framework or the agent is told to shut down. */
+/** Shuts the executor down gracefully, on request or because its framework or the agent is shutting down. */
 export function stopExecutor(context: TaskContext, executor: ExecutorRun, cause: KillIntent['cause']): void {
   const graceMs = shutdownGraceMs(context, executor);
   if (isBuiltIn(executor)) stopMembers(context, executor, { cause, graceMs });
   else killContainer(context, executor.container, { cause, graceMs });
 }
 
-/** At once, without a word to it. */
+/** Destroys the executor immediately, without a SHUTDOWN event. */
 export function destroyExecutor(
   context: TaskContext,
   executor: ExecutorRun,
@@ -87,7 +93,10 @@ export function destroyExecutor(
   else killContainer(context, executor.container, { ...request, graceMs: 0 });
 }
 
-/** The policies of its tasks count for nothing then, and no task that is being killed already outlives the executor's own time. */
+/**
+ * Kills the built-in executor's tasks, ignoring their kill policies. Kills in progress are capped at the executor's
+ * grace period.
+ */
 function stopMembers(context: TaskContext, executor: ExecutorRun, { cause, graceMs, message }: KillRequest): void {
   const { container } = executor;
   if (container.phase === 'over') return;
@@ -103,7 +112,10 @@ function stopMembers(context: TaskContext, executor: ExecutorRun, { cause, grace
   endIdle(context, executor);
 }
 
-/** Of a command task its policy, else what the flag leaves; of an executor of a framework its own or that of the flag. */
+/**
+ * Returns the shutdown grace period: the executor's own or the command task's kill policy. The default is the flag's
+ * value, less a margin for command tasks.
+ */
 function shutdownGraceMs({ options }: TaskContext, executor: ExecutorRun): number {
   const flagMs = options.config.executorShutdownGracePeriodMs;
   if (executor.info !== undefined) return durationMs(executor.info.shutdown_grace_period) ?? flagMs;

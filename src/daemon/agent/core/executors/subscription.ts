@@ -1,6 +1,6 @@
 /**
- * The program of an executor begins to listen, stops, or never does. It subscribes once after its launch, and again after every loss of
- * its stream or of the agent; then it says what it does not know to have arrived. See docs/protocol.md#executor-calls.
+ * Handles executor subscriptions and their timeouts. An executor subscribes after launch, and again with its
+ * unacknowledged tasks and updates after losing its stream or the agent. See docs/protocol.md#executor-calls.
  */
 import { present } from '../../../../base/assert.js';
 import { formatDuration } from '../../../../base/text/duration.js';
@@ -30,7 +30,7 @@ import { takeUpdate } from './updates.js';
  */
 const REREGISTRATION_TIMEOUT_FACTOR = 15;
 
-/** `stream`: the number of the call, whose answer it is. */
+/** Handles SUBSCRIBE. `stream` is the call's id, which also identifies its response stream. */
 export function subscribe(context: TaskContext, speaker: Speaker, stream: number, call: executor.Call_Subscribe): void {
   const { executor, program } = speaker;
   const framework = context.state.frameworks.get(executor.frameworkId);
@@ -50,7 +50,7 @@ export function subscribe(context: TaskContext, speaker: Speaker, stream: number
   catchUp(context, framework, speaker, call);
 }
 
-/** The program listens and was greeted: each side gets what it has missed. */
+/** Exchanges missed updates, kills and tasks with an executor that has just subscribed. */
 export function catchUp(
   context: TaskContext,
   framework: FrameworkRecord,
@@ -59,7 +59,7 @@ export function catchUp(
 ): void {
   const { executor, program } = speaker;
   const has = new Set(unacknowledged_tasks.map(({ task_id }) => task_id.value));
-  // The end of a task lets others go to the program at once: those are on their way.
+  // A terminal update below can trigger delivery of other tasks, which must not be treated as lost.
   for (const { delivery, taskId } of liveTasksOf(executor)) if (delivery !== 'sent') has.add(taskId);
   for (const { status } of unacknowledged_updates) takeUpdate(context, speaker, status);
   dropUnheard(context, framework, speaker, has);
@@ -89,7 +89,10 @@ export function greet(
   });
 }
 
-/** They were sent and did not arrive. To send them again could start them twice in a program that keeps no account of them. */
+/**
+ * Drops tasks that were sent but did not arrive. Resending could start them twice in an executor that does not track
+ * its tasks.
+ */
 function dropUnheard(
   context: TaskContext,
   framework: FrameworkRecord,
@@ -108,7 +111,7 @@ function dropUnheard(
   }
 }
 
-/** It may be one that was replaced, or whose executor has ended. */
+/** Handles a closed stream, which may already have been replaced or belong to a terminated executor. */
 export function onStreamClosed(context: TaskContext, stream: number): void {
   const program = liveExecutors(context.state).find((executor) => executor.program?.stream === stream)?.program;
   if (program === undefined) return;
@@ -116,7 +119,10 @@ export function onStreamClosed(context: TaskContext, stream: number): void {
   context.timers.cancel(program.timer);
 }
 
-/** After a restart of the agent. One that never had a task may be on its way to its first call. */
+/**
+ * Arms the reregistration timeout after an agent restart. An executor that never had a task may still be starting and
+ * gets the registration timeout.
+ */
 export function awaitReturn(context: TaskContext, executor: ExecutorRun): void {
   const { program } = executor;
   if (program === undefined || executor.container.kill !== undefined) return;

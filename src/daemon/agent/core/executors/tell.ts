@@ -1,4 +1,4 @@
-/** What the programs of executors are told, and what masters are told of their ends. */
+/** Sends events to executors and reports executor exits to the master. */
 import { present } from '../../../../base/assert.js';
 import type * as executor from '../../../../wire/gen/executor.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
@@ -7,7 +7,7 @@ import type { ExecutorProgram, ProgramDriver } from '../model/executor-program.j
 import type { DriverLetter } from '../protocol.js';
 import { type Context, sendWhenDurable } from '../step/context.js';
 
-/** Once what led to it is durable. Goes nowhere while the program does not listen. */
+/** Sends an event once this step's changes are durable. It is dropped if the executor is not connected. */
 export function tellProgram(context: Context, program: ExecutorProgram, event: executor.Event): void {
   const { driver, hasSubscribed, stream } = program;
   if (stream !== undefined) context.out.emit({ type: 'afterPersist', kind: 'tell-executor', stream, event });
@@ -20,7 +20,7 @@ export function tellDriver(
   event: DriverLetter['event'],
 ): void {
   const framework = present(state.frameworks.get(to.frameworkId), 'a framework stays as long as its executors').info;
-  // The first recall follows nothing, and its time runs: a slow disk must not cost an executor its return.
+  // The first Reconnect depends on no write, and its timeout is already running, so it must not wait for a slow disk.
   const type = event.type === 'RECONNECT' && !state.recovered ? 'now' : 'afterPersist';
   out.emit({ type, kind: 'tell-driver', letter: { to, event, agent: state.agentInfo, framework } });
 }
@@ -38,17 +38,17 @@ export function endStream({ out }: Context, program: ExecutorProgram): void {
   program.stream = undefined;
 }
 
-/** In the place of a wait status that nobody knows, or that never was. */
+/** Placeholder for a wait status that is unknown or does not exist. */
 export const UNKNOWN_STATUS = -1;
 
-/** The master gives back what the executor held. */
+/** Reports an executor exit, so that the master releases its resources. */
 export function tellExit(context: Context, exited: link.ExecutorExited): void {
   sendWhenDurable(context, { executor_exited: exited });
 }
 
 /**
- * A registration names those that are there. What ends between that and its answer is told after it, and named until then: the master may
- * go by any of the attempts.
+ * Reports an executor exit, or queues it until registration completes. Until then every registration attempt still
+ * lists the executor, because the master may act on any of them.
  */
 export function tellEnd(context: Context, info: mesos.ExecutorInfo, exited: link.ExecutorExited): void {
   if (context.state.registered) tellExit(context, exited);

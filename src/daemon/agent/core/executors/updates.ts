@@ -1,6 +1,6 @@
 /**
- * Status updates of the programs of executors. Each is acknowledged to the program once it is durable here; what comes twice, because that
- * was not heard, is acknowledged again and told nobody.
+ * Handles status updates from custom executors. Each is acknowledged once it is durable. Duplicates are acknowledged
+ * again but not forwarded.
  */
 import { sameBytes } from '../../../../base/same-bytes.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
@@ -15,13 +15,13 @@ import type { Speaker } from './calls.js';
 import { settleTasks } from './deliver.js';
 import { tellProgram } from './tell.js';
 
-/** The status has a uuid. */
+/** Records, forwards and acknowledges an update. `status` must have a uuid. */
 export function takeUpdate(context: TaskContext, { executor, program }: Speaker, status: mesos.TaskStatus): void {
   const { task_id, uuid = new Uint8Array() } = status;
   const task = executor.tasks.get(task_id.value);
-  // What its program does not have yet it cannot speak of: an earlier task had that id.
+  // An update for an undelivered task refers to an earlier task with that id.
   if (task === undefined || task.delivery !== 'sent') takeUnknown(context, { executor, program }, status);
-  // Its end is final, even if it is not acknowledged yet.
+  // A terminal state is final even before it is acknowledged.
   else if (!isTerminal(task.state) && !hasReceived(task, uuid)) {
     task.receivedUuids = [...task.receivedUuids, uuid].slice(-MAX_RECEIVED_UUIDS);
     relay(context, task, status);
@@ -38,7 +38,7 @@ export function acknowledge(context: TaskContext, program: ExecutorProgram, stat
   tellProgram(context, program, { type: 'ACKNOWLEDGED', acknowledged: { task_id, uuid } });
 }
 
-/** Its scheduler may know more of it than this agent does: it is told, unless that is known to have happened. */
+/** Forwards an update for an unknown task, which the scheduler may still know, unless it is a known duplicate. */
 function takeUnknown(context: TaskContext, { executor }: Speaker, status: mesos.TaskStatus): void {
   const framework = context.state.frameworks.get(executor.frameworkId);
   const taskId = status.task_id.value;

@@ -1,7 +1,7 @@
 /**
- * Draining: the agent kills what it runs, giving each task at most the time that the operator allows, and takes nothing
- * new. It drains until a master registers it without asking for that again; the order is durable before the first signal.
- * See docs/protocol.md#draining.
+ * Drains the agent: kills its tasks within the operator's maximum grace period and rejects new ones. The drain is
+ * checkpointed before the first signal, and lasts until a master registers the agent without requesting it again. See
+ * docs/protocol.md#draining.
  */
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
@@ -20,17 +20,20 @@ export function drainAgent(context: TaskContext, { config }: link.DrainAgent): v
   killAll(context);
 }
 
-/** Goes on with the drain of an earlier agent process. */
+/** Resumes the drain of an earlier agent process. */
 export function resumeDrain(context: TaskContext): void {
   if (context.state.drain !== undefined) killAll(context);
 }
 
-/** A master has registered this agent: if it still wants the drain, it says so before anything else. */
+/**
+ * Marks the drain as unconfirmed after registration. A master that still wants it repeats the request before anything
+ * else.
+ */
 export function onRegisteredWhileDraining({ state }: TaskContext): void {
   if (state.drain !== undefined) state.drain = { ...state.drain, confirmed: false };
 }
 
-/** Something came from a master that did not ask for the drain when it registered this agent: it is over. */
+/** Stops draining if the master has not confirmed the drain since registration. Returns whether it stopped. */
 export function maybeEndDrain(context: TaskContext): boolean {
   const { out, state } = context;
   if (state.drain === undefined || state.drain.confirmed) return false;
@@ -53,7 +56,7 @@ function drainRequest(context: TaskContext, task: TaskRun, config: mesos.DrainCo
   return { cause: 'AGENT_DRAINING', graceMs, policy };
 }
 
-/** The task's own grace, but no more than the operator allows. */
+/** Returns the task's grace period, capped at the drain's maximum. */
 function drainGraceMs(context: TaskContext, task: TaskRun, config: mesos.DrainConfig): number {
   const ownMs = durationMs(task.info.kill_policy?.grace_period);
   const mostMs = durationMs(config.max_grace_period);

@@ -17,7 +17,7 @@ export class Ending {
   #isWaitingForMaster = false;
   #done = false;
 
-  /** `isAsking`: whether a master may be admitting this agent at this moment. */
+  /** `isAsking` returns whether a registration request is in flight. */
   constructor(context: TaskContext, isAsking: () => boolean) {
     this.#context = context;
     this.#isAsking = isAsking;

@@ -1,7 +1,7 @@
 /**
- * What tasks were promised and do not use is lent to others: revocable resources, on top of what the agent has. Whoever measures the machine
- * (oversubscription/) says how much, and who has to give it back. Told on the link only: the next process measures for itself.
- * See docs/protocol.md#oversubscription.
+ * Offers allocated but idle resources as revocable, in addition to the agent's total. oversubscription/ decides the
+ * amount and which executors to preempt. The amount is sent to the master but not checkpointed; the next process
+ * measures again. See docs/protocol.md#oversubscription.
  */
 import type { Resources } from '../../../../offers/resources/resources.js';
 import { destroyExecutor } from '../executors/stop.js';
@@ -10,7 +10,9 @@ import { type Context, sendWhenDurable } from '../step/context.js';
 import type { TaskContext } from '../tasks/context.js';
 import { describeRoom } from './room.js';
 
-/** May be less than tasks have been lent: then nothing more is, until enough of them have ended. */
+/**
+ * Sets the revocable total. If it is below current use, nothing more is offered until enough revocable tasks terminate.
+ */
 export function settleLending(context: Context, resources: Resources): void {
   const { out, state } = context;
   if (resources.equals(state.lent)) return;

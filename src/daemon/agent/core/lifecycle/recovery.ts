@@ -1,10 +1,9 @@
 /**
- * The first step of a core: takes over what an earlier agent process checkpointed. A running container is taken over, an
- * ended one reported with its true status; a task whose first instruction never ran is launched again, because it can be
- * (docs/protocol.md#agent-recovery).
+ * Restores the core from the checkpoint. Running containers are adopted, exited ones are reported with their real
+ * status, and tasks that never started are relaunched (docs/protocol.md#agent-recovery).
  *
- * Invariant: every task of the checkpoint comes out live, or ended with a terminal update pending, or is forgotten with
- * its framework.
+ * Invariant: afterwards every checkpointed task is live, has a terminal update pending, or was removed with its
+ * framework.
  */
 import { assert } from '../../../../base/assert.js';
 import type * as checkpoint from '../../../../wire/gen/mesoctl-checkpoint.js';
@@ -105,7 +104,10 @@ function executorOfCommand({
   return { framework_id, executor_id: task_info.task_id, container_id, kill_intent };
 }
 
-/** A task that ended may have had an earlier container of its executor, or none. */
+/**
+ * Returns a recovered task's container. A terminated task may have run in an earlier container of its executor, or in
+ * none.
+ */
 function containerOf(
   executor: ExecutorRun,
   { container_id: { parent, value: id }, state }: checkpoint.Task,
@@ -118,7 +120,8 @@ function containerOf(
   return id === container.id || !isTerminal(state) ? container : createEndedContainer({ ...container, id });
 }
 
-// Rows of a framework and of its executors share transactions, so this is never needed; it is cheaper than losing a task.
+// Defensive fallback that avoids losing a task. It should be unreachable, because frameworks and executors are written
+// in the same transaction.
 function rebuildFramework(frameworks: Map<string, FrameworkRecord>, id: string): FrameworkRecord {
   const framework = createFramework(id, { user: 'root', name: id, id: { value: id } });
   frameworks.set(id, framework);
@@ -131,7 +134,7 @@ function recoverUpdates({ out, state, streams }: TaskContext, updates: readonly 
     const taskId = update.status.task_id.value;
     const framework = state.frameworks.get(frameworkId);
     const task = framework?.tasks.get(taskId);
-    // Of a framework that was removed: nobody waits for it, and it goes with its task.
+    // Updates of a removed framework are not sent. They are deleted with their task.
     if (framework?.terminating === true && task !== undefined) continue;
     if (task !== undefined) streams.restore(update, newestState(task, update.status.state));
     else out.persist({ kind: 'remove-update', frameworkId, taskId, position: Number(update.position) }, 'process');
@@ -145,11 +148,11 @@ function newestState(task: TaskRun, updated: mesos.TaskState): mesos.TaskState {
 function recoverExecutor(context: TaskContext, executor: ExecutorRun, recovery: Recovery): void {
   const { container, info, program } = executor;
   const ended = [...executor.tasks.values()].filter(({ state }) => isTerminal(state));
-  // A command task ends with its container; the end of other executors is written down.
+  // A terminal command task implies an exited container. Other executors checkpoint their exit explicitly.
   if (info === undefined && ended.length > 0) container.phase = 'over';
   const isOver = container.phase === 'over';
   if (!isOver && !isBuiltIn(executor)) context.state.liveContainers.set(container.id, container);
-  // Without a pending update its acknowledgement came just before the restart: it is complete.
+  // A terminal task without a pending update was acknowledged just before the restart.
   for (const task of ended) if (!context.streams.has(task.frameworkId, task.taskId)) completeTask(context, task);
   if (program !== undefined) recoverUndelivered(context, executor);
   if (!isOver && isBuiltIn(executor)) recoverMembers(context, executor, recovery);
@@ -157,7 +160,10 @@ function recoverExecutor(context: TaskContext, executor: ExecutorRun, recovery: 
   else if (executor.tasks.size === 0) forgetExecutor(context, executor);
 }
 
-/** What they were given may still be in the making, or have been lost with an operation that waited. */
+/**
+ * Rechecks the resources of undelivered tasks. Their operations may still be pending, or may have been lost in the
+ * restart.
+ */
 function recoverUndelivered(context: TaskContext, executor: ExecutorRun): void {
   const framework = context.state.frameworks.get(executor.frameworkId);
   if (framework === undefined) return;
@@ -165,7 +171,7 @@ function recoverUndelivered(context: TaskContext, executor: ExecutorRun): void {
     if (task.delivery !== 'sent') awaitItsResources(context, framework, executor, task);
 }
 
-/** Nothing was left to tell of it but its end, and that its master knows from the next registration. */
+/** Removes an exited executor without tasks. The master infers the exit from the next registration. */
 function forgetExecutor(context: TaskContext, executor: ExecutorRun): void {
   const framework = context.state.frameworks.get(executor.frameworkId);
   if (framework?.executors.get(executor.executorId) === executor) completeExecutor(context, framework, executor);
@@ -173,7 +179,7 @@ function forgetExecutor(context: TaskContext, executor: ExecutorRun): void {
 
 function recoverLive(context: TaskContext, executor: ExecutorRun, recovery: Recovery): void {
   const { container, program } = executor;
-  // A task may have ended, and the agent before it came to resize the container.
+  // The agent may have stopped between a task's exit and the resize of the container.
   if (program !== undefined) executor.isSizeStale = true;
   if (!recoverContainer(context, container, recovery)) launchAgain(context, container);
   else if (container.phase !== 'running') return;
@@ -183,7 +189,7 @@ function recoverLive(context: TaskContext, executor: ExecutorRun, recovery: Reco
   } else for (const task of tasksIn(context.state, container)) armCompletion(context, task);
 }
 
-/** What had not begun of a group begins together, as it was meant to. */
+/** Recovers the built-in executor's tasks. Tasks of a group that never started are relaunched together. */
 function recoverMembers(context: TaskContext, executor: ExecutorRun, recovery: Recovery): void {
   const live = liveTasksOf(executor);
   for (const { container } of live) context.state.liveContainers.set(container.id, container);
@@ -197,7 +203,7 @@ function recoverMembers(context: TaskContext, executor: ExecutorRun, recovery: R
   endIdle(context, executor);
 }
 
-/** False: its first instruction never ran. */
+/** Applies the container's recovered state. Returns false if its command never started. */
 function recoverContainer(
   context: TaskContext,
   container: ContainerRun,

@@ -1,6 +1,6 @@
 /**
- * A machine that has run out of something a task needs: the agent goes on with the tasks it has, takes no new ones, and tells
- * its master, who offers nothing of it meanwhile. Told on the link only: the next process looks for itself.
+ * Handles resource exhaustion on the host. The agent keeps its tasks, rejects new ones and notifies the master, which
+ * stops offering its resources. The state is not checkpointed; the next process measures again.
  */
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type { AgentEvent } from '../protocol.js';
@@ -43,7 +43,7 @@ function setFull(context: Context, full: string | undefined): void {
   if (state.registered) sendWhenDurable(context, { update_agent: describeRoom(context) });
 }
 
-/** What a master has to know of an agent whenever it changes. */
+/** Builds the UpdateAgent message with the total resources and any exhausted host resource. */
 export function describeRoom({ state }: Context): link.UpdateAgent {
   return { total_resources: state.total.toWire(), ...(state.full === undefined ? {} : { full: state.full }) };
 }

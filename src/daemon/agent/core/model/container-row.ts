@@ -1,4 +1,4 @@
-/** Between what the containerizer needs to find a container again and its row in the checkpoint. Pure. */
+/** Converts between the containerizer's recovery record and its checkpoint row. */
 import type { ContainerCheckpoint } from '../../../../runtime/containerizer.js';
 import { findContainerizerName } from '../../../../runtime/containerizer-names.js';
 import type * as checkpoint from '../../../../wire/gen/mesoctl-checkpoint.js';

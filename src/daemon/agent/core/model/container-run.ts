@@ -1,37 +1,36 @@
-/**
- * One container on this agent, from the decision to make it until it is gone, and why it is being killed. Plain data;
- * executors/ decides what happens to it.
- */
+/** The state of one container from launch to exit, including its kill intent. The lifecycle logic is in executors/. */
 import type { TimerHandle } from '../../../../base/timers.js';
 import type * as checkpoint from '../../../../wire/gen/mesoctl-checkpoint.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { ContainerView } from './view.js';
 
-/** Why a container is being killed, and until when its processes may go by themselves. */
+/** The cause and the grace period deadline of a kill. */
 export interface KillIntent {
   readonly cause: Exclude<checkpoint.KillIntent_Cause, 'UNKNOWN' | 'LIMITATION_MEMORY'>;
   /** Wall clock, Unix ms. */
   readonly startedAtMs: number;
   deadlineAtMs: number;
-  /** False: SIGTERM is to be sent. True: it was, and an agent that restarts sends no other, which would disturb who cleans up. */
+  /**
+   * False while SIGTERM is pending, true once sent. A restarted agent does not repeat it, which could disturb the
+   * task's cleanup.
+   */
   readonly signalled?: boolean | undefined;
-  /** What schedulers are told, where the cause does not say it all. */
+  /** Additional explanation for the scheduler's status update. */
   readonly message?: string | undefined;
   /** Whether the container was destroyed because it outlived its grace period. */
   readonly graceExpired?: boolean | undefined;
 }
 
 export interface ContainerRun extends ContainerView {
-  /** Changes only when one whose program never started is made again after a restart of the agent. */
+  /** Changes only when a container that never started is relaunched after an agent restart. */
   id: string;
   readonly parentId: string | undefined;
-  /** Whose it is, by ids. */
   readonly frameworkId: string;
   readonly executorId: string;
   phase: ContainerView['phase'];
   pid: number | undefined;
   networks: ContainerView['networks'];
-  /** For operations that came before it: nothing of it is being made yet. */
+  /** Whether the launch is waiting for earlier operations. Nothing has been created yet. */
   waits: boolean;
   kill: KillIntent | undefined;
   killTimer: TimerHandle | undefined;
@@ -54,7 +53,7 @@ export function createContainerRun(ids: Ids): ContainerRun {
   };
 }
 
-/** For a task whose program never had one, or had another than its executor has now. */
+/** Creates an exited placeholder for a task that never had a container, or ran in an earlier one of its executor. */
 export function createEndedContainer(ids: Ids): ContainerRun {
   return { ...createContainerRun(ids), phase: 'over' };
 }

@@ -1,12 +1,12 @@
-/** How much a container is made for: what its executor and the tasks in it ask for. Pure. See docs/protocol.md#requests-and-limits. */
+/** Computes a container's requests and limits from its executor and tasks. See docs/protocol.md#requests-and-limits. */
 import { fromMilli, type RangeList, sumRanges } from '../../../../offers/resources/resource-value.js';
 import { type ResourceEntry, Resources } from '../../../../offers/resources/resources.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { ContainerSize } from '../protocol.js';
 
 /**
- * `executor` undefined: a command task has the container to itself. `isCpuRequestHard`: who sets no limit of cpus may not have more than
- * it asked for (--cgroups-enable-cfs).
+ * `executor` is undefined for a command task. With `isCpuRequestHard` (--cgroups-enable-cfs), a task without a CPU
+ * limit is limited to its request.
  */
 export function containerSize(
   executor: Pick<mesos.ExecutorInfo, 'resources'> | undefined,
@@ -15,7 +15,7 @@ export function containerSize(
 ): ContainerSize {
   const own = Resources.of(executor?.resources ?? []);
   const asked = tasks.map(({ resources, limits }) => ({ resources: Resources.of(resources ?? []), limits }));
-  /** One limit is a limit for all: what the others may have is added to it. */
+  /** If any task sets this limit, the container's limit is the sum of what the executor and each task may use. */
   const limit = (name: 'cpus' | 'mem', isRequestHard: boolean) =>
     asked.some(({ limits }) => limits?.[name] !== undefined)
       ? asked.reduce(
@@ -30,7 +30,9 @@ export function containerSize(
   };
 }
 
-/** An executor may have a thousand tasks, and this is done for each that comes or goes. */
+/**
+ * Sums the requests in one pass. This runs whenever a task is added or removed, and an executor may have a thousand.
+ */
 function requestsOf(entries: readonly ResourceEntry[]): ContainerSize['requests'] {
   const sums = new Map<string, number>();
   const revocable = new Set<string>();

@@ -1,22 +1,22 @@
 /**
- * How far the updates of a driver have come for each task id, so that a task can be told from an earlier one with its id. Nothing of it is durable:
- * what a driver can repeat, it repeats when it returns, and no task goes to it before that.
+ * Tracks a v0 driver's latest update per task id, to distinguish a task from an earlier one with the same id. This is
+ * not checkpointed: a driver resends its updates when it reregisters, and receives no task before that.
  */
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { MAX_DRIVER_TASK_IDS, MAX_RECEIVED_UUIDS } from '../limits.js';
 
-/** The newest of some updates. */
+/** The high-water mark of a set of updates. */
 interface Mark {
-  /** By the clock of the driver, in whatever it counts. */
+  /** The latest timestamp, in the driver's clock and unit. */
   readonly time: number;
-  /** Of those at that time: a clock may count whole seconds. */
+  /** The uuids of all updates with that timestamp, whose resolution may be whole seconds. */
   readonly uuids: readonly Uint8Array[];
 }
 
 export interface DriverPast {
-  /** The one that was heard of longest ago comes first. */
+  /** Marks by task id, least recently updated first. */
   readonly byTaskId: Map<string, Mark>;
-  /** For all ids that had to make room. */
+  /** The combined mark of all evicted task ids. */
   others: Mark | undefined;
 }
 
@@ -38,7 +38,7 @@ export function noteUpdate(past: DriverPast, status: mesos.TaskStatus): void {
   }
 }
 
-/** undefined: the driver has said nothing of a task with that id. */
+/** Returns the mark for a task id, or undefined if the driver has sent no update for it. */
 export function findMark({ byTaskId, others }: DriverPast, taskId: string): Mark | undefined {
   return byTaskId.get(taskId) ?? others;
 }

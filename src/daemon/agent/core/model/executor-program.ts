@@ -1,7 +1,4 @@
-/**
- * What the agent keeps of the program of an executor that a framework brought: whether it listens, and for whom its container is being
- * made to fit. Plain data; executors/ decides what it is told.
- */
+/** The connection and resize state of a custom executor's process. The logic is in executors/. */
 import type { TimerHandle } from '../../../../base/timers.js';
 import type { DriverAddress } from '../protocol.js';
 import { createPast, type DriverPast } from './driver-past.js';
@@ -10,22 +7,22 @@ import type { TaskRun } from './task-run.js';
 export interface ProgramDriver {
   readonly address: DriverAddress;
   readonly past: DriverPast;
-  /** While it is called back. */
+  /** Timer for the next Reconnect message. */
   recallTimer: TimerHandle | undefined;
 }
 
 export interface ExecutorProgram {
-  /** Its open stream of events, by the number of the call that opened it. */
+  /** The open event stream, identified by the id of its SUBSCRIBE call. */
   stream: number | undefined;
-  /** In the place of a stream, from its registration to its end. */
+  /** Set instead of `stream` for a v0 driver, from registration until exit. */
   driver: ProgramDriver | undefined;
-  /** With this agent process, and a driver since its link was last lost. */
+  /** Whether the executor has subscribed to this agent process. Reset when a driver's link breaks. */
   hasSubscribed: boolean;
-  /** A task was sent to it, by whatever agent process. */
+  /** Whether this or an earlier agent process has sent the executor a task. */
   gotTask: boolean;
-  /** Until it subscribes: when it is too late for that. From then on: when the next heartbeat is due. */
+  /** The registration timeout until the executor subscribes, and the heartbeat timer afterwards. */
   timer: TimerHandle | undefined;
-  /** The tasks that its container is being made to fit at this moment. */
+  /** The tasks for which a container resize is in progress. */
   resizingFor: readonly TaskRun[] | undefined;
 }
 

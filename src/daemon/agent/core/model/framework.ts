@@ -1,4 +1,4 @@
-/** A framework with tasks on this agent, and the bounded memory of frameworks that had some. */
+/** The record of a framework with tasks on this agent, and the size-limited history of completed frameworks. */
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import {
   MAX_COMPLETED_EXECUTORS_PER_FRAMEWORK,
@@ -14,7 +14,7 @@ export interface FrameworkRecord extends FrameworkView {
   info: mesos.FrameworkInfo;
   terminating: boolean;
   readonly executors: Map<string, ExecutorRun>;
-  /** Of all its executors. */
+  /** The tasks of all its executors, by id. */
   readonly tasks: Map<string, TaskRun>;
   readonly completedTasks: TaskRun[];
   readonly completedExecutors: ExecutorView[];
@@ -46,7 +46,7 @@ export function rememberCompleted(framework: FrameworkRecord, task: TaskRun): vo
   if (framework.completedTasks.length > MAX_COMPLETED_TASKS_PER_FRAMEWORK) framework.completedTasks.shift();
 }
 
-/** The last task of that id that is over. */
+/** Returns the most recently completed task with this id. */
 export function findCompleted({ completedTasks }: FrameworkRecord, taskId: string): TaskRun | undefined {
   return completedTasks.findLast((task) => task.taskId === taskId);
 }
@@ -56,7 +56,7 @@ export function rememberExecutor(framework: FrameworkRecord, executor: ExecutorV
   if (framework.completedExecutors.length > MAX_COMPLETED_EXECUTORS_PER_FRAMEWORK) framework.completedExecutors.shift();
 }
 
-/** Moves to the memory; the oldest is forgotten. */
+/** Adds the framework to the history and evicts the oldest entries beyond the limit. */
 export function retireFramework(completed: Map<string, FrameworkRecord>, framework: FrameworkRecord): void {
   completed.delete(framework.id);
   completed.set(framework.id, framework);

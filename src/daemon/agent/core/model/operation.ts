@@ -1,11 +1,11 @@
-/** One operation on the agent's resources, from its order to the acknowledgement of its outcome, and what of it is durable. */
+/** The state and checkpoint row of an offer operation, from its arrival until its result is acknowledged. */
 import { formatUuid } from '../../../../base/random.js';
 import type { TimerHandle } from '../../../../base/timers.js';
 import type * as checkpoint from '../../../../wire/gen/mesoctl-checkpoint.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { UPDATE_RETRY_MIN_MS } from '../limits.js';
 
-/** OPERATION_PENDING, or the end of it. */
+/** A read-only operation. Its status is OPERATION_PENDING or terminal. */
 export interface OperationView {
   readonly frameworkId: string | undefined;
   readonly uuid: Uint8Array;
@@ -17,7 +17,7 @@ export interface OperationRecord extends OperationView {
   /** `uuid` as text. */
   readonly key: string;
   status: mesos.OperationStatus;
-  /** False for answers about operations this agent does not know: after a restart the master asks again. */
+  /** False for replies about unknown operations, which the master reconciles again after a restart. */
   readonly durable: boolean;
   retryTimer: TimerHandle | undefined;
   intervalMs: number;
@@ -51,7 +51,7 @@ export function fromCheckpointOperation(row: checkpoint.Operation): OperationRec
   return createOperation({ frameworkId: frameworkId?.value, uuid, info, status, durable: true });
 }
 
-/** As the APIs and the master see it. */
+/** Converts the operation to the message used by the APIs and the master. */
 export function describeOperation(operation: OperationView, agentId: mesos.AgentID | undefined): mesos.Operation {
   const { frameworkId, uuid, info, status } = operation;
   return {

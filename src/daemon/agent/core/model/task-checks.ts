@@ -1,15 +1,15 @@
-/** How far the checks of one task have come, and what of it is durable. Plain data; checks/ has the rules. */
+/** The state of a task's checks and its checkpoint form. The logic is in checks/. */
 import type { TimerHandle } from '../../../../base/timers.js';
 import type * as checkpoint from '../../../../wire/gen/mesoctl-checkpoint.js';
 import type { CheckKind } from '../protocol.js';
 
 export interface TaskChecks {
-  /** Wall clock, Unix ms: delay and grace period count from here, for the next process of the agent. */
+  /** Start of the delay and grace period, in Unix ms so that it survives agent restarts. */
   readonly sinceMs: number;
-  /** Of the health check, one after the other, up to now. */
+  /** Number of consecutive health check failures. */
   readonly failures: number;
   readonly hasBeenHealthy: boolean;
-  /** For its health. */
+  /** Whether the task was killed for failing its health check. */
   readonly killed: boolean;
 }
 

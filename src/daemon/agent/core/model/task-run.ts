@@ -1,6 +1,6 @@
 /**
- * One task on this agent, from its RunTasks to the acknowledgement of its terminal update, and what of it is durable.
- * Plain data; tasks/ decides what its scheduler hears of it.
+ * The state and checkpoint row of one task, from RunTasks until its terminal update is acknowledged. Status reporting
+ * is in tasks/.
  */
 import type { TimerHandle } from '../../../../base/timers.js';
 import type * as checkpoint from '../../../../wire/gen/mesoctl-checkpoint.js';
@@ -11,32 +11,32 @@ import { type CheckTimers, fromCheckpointChecks, type TaskChecks, toCheckpointCh
 import type { Delivery, TaskView } from './view.js';
 
 export interface TaskRun extends TaskView {
-  /** The one that its program runs in; it ends with it. */
+  /** The container that the task runs in. Its exit terminates the task. */
   readonly container: ContainerRun;
-  /** It has no executor but the one that the agent made for it. */
+  /** Whether this is a command task, whose executor the agent generates. */
   readonly isCommand: boolean;
-  /** Its resources may change while it runs. */
+  /** The task's definition. Its resources change when the task is resized. */
   info: mesos.TaskInfo;
-  /** Under way: `info` has what covers both sizes. */
+  /** The resize in progress. Meanwhile `info` has the union of both sizes. */
   resize: checkpoint.TaskResize | undefined;
   state: mesos.TaskState;
   statuses: mesos.TaskStatus[];
   completionTimer: TimerHandle | undefined;
   delivery: Delivery;
-  /** Those with the same one come to that program together, or not at all; under the built-in executor they also end together. */
+  /** The task group id. A group is delivered atomically, and under the built-in executor also terminates together. */
   readonly group: string | undefined;
-  /** Asked of that program, which may not have heard it. */
+  /** A kill sent to the custom executor, retained so that it can be resent. */
   killCall: checkpoint.KillCall | undefined;
-  /** Of the last updates from that program: it sends again what it does not know to have arrived. */
+  /** The uuids of the custom executor's latest updates, used to detect duplicates. */
   receivedUuids: readonly Uint8Array[];
-  /** By the clock of an old driver: up to then it may have spoken of earlier tasks with this id. */
+  /** Timestamp in a v0 driver's clock. Updates up to this time may belong to earlier tasks with this id. */
   namesakesUntil: number | undefined;
-  /** Set for Docker semantics, once the image is there. */
+  /** Image metadata of a task with Docker semantics, set once the image is available. */
   image: checkpoint.TaskImage | undefined;
-  /** Once it runs, if it has any. */
+  /** The check state, set once a task with checks is running. */
   checks: TaskChecks | undefined;
   readonly checkTimers: CheckTimers;
-  /** As `checks.sinceMs`, monotonic: somebody may set the wall clock. */
+  /** `checks.sinceMs` on the monotonic clock, which is immune to wall clock changes. */
   checkedSinceMs: number;
 }
 
@@ -74,7 +74,7 @@ export function createTaskRun({ info, container, group, isCommand, launchedAtMs 
 }
 
 export function toCheckpointTask(task: TaskRun): checkpoint.Task {
-  // Other containers have more in them than this task.
+  // The kill intent of a shared container is stored with its executor.
   const kill = task.isCommand || task.container.parentId !== undefined ? task.container.kill : undefined;
   return {
     framework_id: { value: task.frameworkId },

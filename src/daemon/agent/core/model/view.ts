@@ -1,43 +1,43 @@
-/** What others may read of an agent core between two steps. Nothing here may be changed by a reader. */
+/** Read-only views of the agent core's state, valid between steps. */
 import type { Resources } from '../../../../offers/resources/resources.js';
 import type * as checkpoint from '../../../../wire/gen/mesoctl-checkpoint.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 
 import type { OperationView } from './operation.js';
 
-/** What an operator ordered, until a master registers this agent without asking for it again. */
+/** An active drain. It lasts until a master registers the agent without requesting it again. */
 export interface Drain {
   readonly config: mesos.DrainConfig;
   /** Wall clock, Unix ms. */
   readonly startedAtMs: number;
-  /** By the master that counts this agent in now. */
+  /** Whether the master has requested the drain since the latest registration. */
   readonly confirmed: boolean;
 }
 
 export interface AgentView {
   readonly recovered: boolean;
   readonly registered: boolean;
-  /** With id once admitted. */
+  /** Includes the agent id once a master has assigned one. */
   readonly agentInfo: mesos.AgentInfo;
-  /** Configured resources with what was reserved and created since, and what is lent. */
+  /** The configured resources with dynamic reservations and volumes applied, plus revocable resources. */
   readonly total: Resources;
-  /** Under way, or not acknowledged. */
+  /** Operations that are pending or unacknowledged. */
   readonly operations: ReadonlyMap<string, OperationView>;
   readonly drain: Drain | undefined;
-  /** What the machine has run out of; undefined: it takes tasks. */
+  /** Describes the exhausted host resource. Undefined while the agent accepts tasks. */
   readonly full: string | undefined;
   /** The master that last registered this agent has --no-root-submissions. */
   readonly forbidsRoot?: boolean | undefined;
   readonly clusterId: string | undefined;
   readonly highestTerm: number;
-  /** Of the leader this agent is connected to. */
+  /** The leader that this agent is connected to. */
   readonly masterInfo: mesos.MasterInfo | undefined;
   readonly frameworks: ReadonlyMap<string, FrameworkView>;
   readonly completedFrameworks: ReadonlyMap<string, FrameworkView>;
-  /** Tasks that ended here, by state in lower case without "task_", since the agent started. */
+  /** Number of tasks terminated since the agent started, by lowercase state without "task_". */
   readonly endedTasks: ReadonlyMap<string, number>;
   readonly launchErrors: number;
-  /** Executors that had to give back what they were lent, since the agent started. */
+  /** Number of revocable executors preempted since the agent started. */
   readonly preemptions: number;
   /** Number of executors that have terminated since the agent started, including those of command tasks. */
   readonly endedExecutors: number;
@@ -57,26 +57,25 @@ export interface AgentView {
 
 export interface FrameworkView {
   readonly info: mesos.FrameworkInfo;
-  /** Ordered to end. */
+  /** Whether the framework is being shut down. */
   readonly terminating: boolean;
-  /** Those that live, or have tasks whose end is not acknowledged. */
+  /** Executors that are live or have tasks with unacknowledged terminal updates. */
   readonly executors: ReadonlyMap<string, ExecutorView>;
-  /** Of all its executors: not ended, or ended and not acknowledged. */
+  /** Tasks of all executors that are live or have an unacknowledged terminal update. */
   readonly tasks: ReadonlyMap<string, TaskView>;
-  /** Oldest first, bounded. */
+  /** A size-limited history, oldest first. */
   readonly completedTasks: readonly TaskView[];
-  /** The same, of those that the framework described. */
+  /** A size-limited history, oldest first, excluding generated command executors. */
   readonly completedExecutors: readonly ExecutorView[];
 }
 
 export interface ExecutorView {
   readonly frameworkId: string;
   readonly executorId: string;
-  /** The one it lives in. */
   readonly container: ContainerView;
-  /** As its framework described it; undefined: the agent made it for a command task. */
+  /** The framework's ExecutorInfo. Undefined for a generated command executor. */
   readonly info: mesos.ExecutorInfo | undefined;
-  /** Its own; undefined: there is none but those of its tasks. */
+  /** The process of a custom executor. Undefined for command and built-in executors. */
   readonly program: { readonly hasSubscribed: boolean } | undefined;
   readonly tasks: ReadonlyMap<string, TaskView>;
 }
@@ -84,32 +83,34 @@ export interface ExecutorView {
 export interface TaskView {
   readonly frameworkId: string;
   readonly taskId: string;
-  /** For a command task `taskId`. */
+  /** Equals `taskId` for a command task. */
   readonly executorId: string;
   readonly info: mesos.TaskInfo;
-  /** The one it runs in. */
   readonly container: ContainerView;
-  /** Newest, acknowledged or not. */
+  /** The latest state, whether or not it is acknowledged. */
   readonly state: mesos.TaskState;
-  /** One per consecutive state. */
+  /** The status history, with one entry per state transition. */
   readonly statuses: readonly mesos.TaskStatus[];
   readonly launchedAtMs: number;
-  /** Of a task for the program of its executor. */
+  /** Progress of the delivery to a custom executor. */
   readonly delivery: Delivery;
 }
 
-/** `held`: for operations that came before it; `waits`: for room in the container; `fits`: for its program to listen; `sent`: it has it. */
+/**
+ * The stage of a task's delivery. `held` waits for earlier operations, `waits` for the container resize, and `fits` for
+ * the executor to subscribe. `sent` is final.
+ */
 export type Delivery = 'held' | 'waits' | 'fits' | 'sent';
 
 export interface ContainerView {
   readonly id: string;
-  /** Of the one it lives in: that of a task in a group lives in that of its executor. */
+  /** The parent container's id. A group task is nested in its executor's container. */
   readonly parentId: string | undefined;
-  /** `launching`: it is being made; `running`; `over`: it is gone, or there never was one. */
+  /** `over` means that the container has exited or was never created. */
   readonly phase: 'launching' | 'running' | 'over';
-  /** Of its init. */
+  /** The pid of the container's init process. */
   readonly pid: number | undefined;
-  /** Of its own, with its addresses, once it has them; undefined: it has the network of the machine, or none yet. */
+  /** The container's networks and addresses. Undefined on the host network, or before they are attached. */
   readonly networks: readonly mesos.NetworkInfo[] | undefined;
   /** Set once the container is being killed. */
   readonly kill?: { readonly cause: checkpoint.KillIntent_Cause } | undefined;

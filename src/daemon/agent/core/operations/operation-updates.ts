@@ -1,8 +1,8 @@
 /**
- * The outcomes of operations on their way to the master: each is sent until it is acknowledged, with growing pauses,
- * and at once when the agent is registered anew. Unlike those of a task they do not depend on each other.
+ * Sends operation results to the master until they are acknowledged, with exponential backoff and immediately after
+ * reregistration. Unlike a task's updates, they are independent of each other.
  *
- * Invariant: an outcome leaves after it is durable, together with what it says about the agent's resources.
+ * Invariant: a result is sent only after it and the resulting resources are durable.
  */
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import { UPDATE_RETRY_MAX_MS, UPDATE_RETRY_MIN_MS } from '../limits.js';
@@ -16,7 +16,7 @@ export class OperationUpdates {
     this.#context = context;
   }
 
-  /** Sends the outcome of an operation, if it has one, and starts its pauses anew. */
+  /** Sends the operation's result, if it has one, and resets its backoff. */
   send(operation: OperationRecord): void {
     operation.intervalMs = UPDATE_RETRY_MIN_MS;
     this.#send(operation);
@@ -37,7 +37,7 @@ export class OperationUpdates {
     this.#send(operation);
   }
 
-  /** The operation is over and may be forgotten. */
+  /** Removes an operation whose result the master has acknowledged. */
   acknowledge(message: link.AcknowledgeOperation): void {
     const { out, state, timers } = this.#context;
     const key = operationKey(message.operation_uuid);

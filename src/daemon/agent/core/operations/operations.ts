@@ -1,11 +1,10 @@
 /**
- * Carries out operations on the agent's resources, one after the other in the order of the master, which has counted
- * their effects already. Where directories of volumes must be made or removed, the intent is durable first and the shell
- * does it; a restart in between does it again. Tasks whose resources an operation may still be making wait their turn
- * here, too. See docs/protocol.md#operations.
+ * Applies offer operations sequentially, in the order of the master, which has already accounted for them. For volume
+ * directories, the intent is checkpointed before the shell changes them, and a restart repeats the change. Launches
+ * that may depend on an operation wait in the same queue. See docs/protocol.md#operations.
  *
- * Invariants: an operation is carried out once, however often it is ordered, until its outcome is acknowledged; its
- * outcome and what it made of the resources are durable together; one that fails has changed nothing.
+ * Invariants: until acknowledged, an operation is applied once however often it is received; its result and the new
+ * resources are persisted atomically; a failed operation changes nothing.
  */
 import { assert } from '../../../../base/assert.js';
 import { isRejection } from '../../../../base/rejection.js';
@@ -37,7 +36,7 @@ type Waiting =
   | { readonly kind: 'operation'; readonly operation: OperationRecord }
   | { readonly kind: 'launch'; begin(): void };
 
-/** Its directories are being made or removed. */
+/** An operation whose volume directories are being created or removed. */
 interface Changing {
   readonly operation: OperationRecord;
   readonly result: Resources;
@@ -57,12 +56,12 @@ export class Operations {
     this.updates = new OperationUpdates(context);
   }
 
-  /** Directories are being changed: what comes now waits. */
+  /** Whether a volume change is in progress, so that new work is queued. */
   get isBusy(): boolean {
     return this.#changing !== undefined;
   }
 
-  /** First of all. An operation that was interrupted goes on. */
+  /** Restores the resources and resumes an interrupted operation. Must be called first. */
   recover({ operations, resources }: CheckpointState): void {
     const { options, state } = this.#context;
     const configured = Resources.of(options.agentInfo.resources ?? []);
@@ -103,7 +102,7 @@ export class Operations {
     this.#proceed();
   }
 
-  /** Runs `begin` when all that was ordered before is done: now, if nothing is under way. */
+  /** Runs `begin` after all earlier operations, or immediately if there are none. */
   afterwards(begin: () => void): void {
     if (this.isBusy) this.#waiting.push({ kind: 'launch', begin });
     else begin();
@@ -171,7 +170,7 @@ export class Operations {
     out.emit({ type: 'afterPersist', kind: 'change-volumes', uuid: operation.uuid, ...volumes });
   }
 
-  /** Who has a volume that is to be destroyed. */
+  /** Returns an error message if a task or executor uses a volume that would be destroyed. */
   #findUser({ destroy }: VolumeDifference): string | undefined {
     const keys = new Map(destroy.map((volume) => [volumeKey(volume), volume]));
     if (keys.size === 0) return undefined;

@@ -1,4 +1,4 @@
-/** Which volumes an operation makes and unmakes: read off the agent's total before and after it. Pure. */
+/** Derives the volumes that an operation creates and destroys from the agent's total before and after it. */
 import { isRejection, type Rejection } from '../../../../base/rejection.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
 import { type Volume, volumeKey, volumeOf } from '../../../../runtime/volumes/volume.js';
@@ -8,7 +8,7 @@ export interface VolumeDifference {
   readonly destroy: readonly Volume[];
 }
 
-/** A volume that only changed its size is in neither. */
+/** Returns the volumes to create and destroy. A resized volume is in neither list. */
 export function differenceOf(before: Resources, after: Resources): VolumeDifference | Rejection {
   const old = volumesOf(before);
   if (isRejection(old)) return old;
@@ -17,7 +17,7 @@ export function differenceOf(before: Resources, after: Resources): VolumeDiffere
   return { create: onlyIn(now, old), destroy: onlyIn(old, now) };
 }
 
-/** By key. */
+/** Returns the persistent volumes by `volumeKey`. */
 export function volumesOf(resources: Resources): ReadonlyMap<string, Volume> | Rejection {
   const volumes = new Map<string, Volume>();
   for (const resource of resources.persistentVolumes().toWire()) {

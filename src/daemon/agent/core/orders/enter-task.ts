@@ -1,6 +1,6 @@
 /**
- * Enters a task under its executor: one that was made for it, one that runs already, or one that begins with it. A refused task is entered
- * as well, as its end has to be told until it is acknowledged.
+ * Adds a task to a generated, running or newly launched executor. A rejected task is recorded too, because its terminal
+ * update must be retried until acknowledged.
  */
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { addToExecutor } from '../executors/deliver.js';
@@ -19,11 +19,11 @@ interface Newcomer {
   readonly frameworkId: string;
   readonly taskId: string;
   readonly executor: mesos.ExecutorInfo | undefined;
-  /** The executor may begin with the task. */
+  /** Whether a new executor may be launched for the task. */
   readonly isNew: boolean;
 }
 
-/** Why there is no place for a task under its executor. */
+/** Returns why the task cannot be added to its executor, or undefined if it can. */
 export function findObstacle(
   { frameworks }: AgentState,
   { executor, frameworkId, isNew, taskId }: Newcomer,
@@ -40,12 +40,15 @@ export function findObstacle(
 export interface EnteredTask {
   readonly info: mesos.TaskInfo;
   readonly executor: mesos.ExecutorInfo | undefined;
-  /** How it ended before it began. */
+  /** The terminal outcome of a task that was rejected before launch. */
   readonly refusal: Outcome | undefined;
   readonly group: string | undefined;
 }
 
-/** There is no obstacle. Under the built-in executor it is launched with its group, once that has entered. */
+/**
+ * Records and launches a task that passed `findObstacle`. Under the built-in executor, the caller launches the group
+ * once all its tasks are recorded.
+ */
 export function enterTask(
   context: TaskContext,
   framework: FrameworkRecord,
@@ -69,7 +72,10 @@ export function enterTask(
   else launchExecutor(context, framework, executor);
 }
 
-/** The container that a task has; `isApart`: it has none, but its executor has. */
+/**
+ * Returns the task's container. With `isApart`, a rejected task gets a placeholder instead of its running executor's
+ * container.
+ */
 function homeIn(context: TaskContext, executor: ExecutorRun, isApart: boolean): ContainerRun {
   const { container } = executor;
   if (isBuiltIn(executor))
@@ -77,7 +83,7 @@ function homeIn(context: TaskContext, executor: ExecutorRun, isApart: boolean): 
   return isApart ? createEndedContainer({ ...container, id: freshContainerId(context) }) : container;
 }
 
-/** In the place of one that has ended, if its last tasks are still here. */
+/** Creates an executor. If it replaces an exited one, it inherits that executor's unacknowledged tasks. */
 function beginExecutor(
   context: TaskContext,
   framework: FrameworkRecord,

@@ -1,4 +1,7 @@
-/** Whether rules let a framework run a task as the user that it asks for. The master has asked its own rules; here are those of this agent. */
+/**
+ * Checks whether the agent's ACLs let a framework run a task as the requested user. The master has already checked its
+ * own.
+ */
 import { ALLOWS_EVERYTHING } from '../../../../security/rules/approver.js';
 import { isRootUser } from '../../../../security/rules/root-user.js';
 import { dockerSemanticsOf } from '../../../../wire/docker-semantics.js';
@@ -10,14 +13,14 @@ import { usersOfTask } from '../../../../wire/validation/task-users.js';
 import type { Context } from '../step/context.js';
 import type { Outcome } from '../tasks/ending.js';
 
-/** How the task ends that may not; undefined: it may. */
+/** Returns the outcome of an unauthorized task, or undefined if it is authorized. */
 export function findForbidden(
   { options: { approver = ALLOWS_EVERYTHING }, state: { forbidsRoot = false } }: Context,
   { executor, framework_info: framework, group }: link.RunTasks,
   task: mesos.TaskInfo,
 ): Outcome | undefined {
   if (approver === ALLOWS_EVERYTHING && !forbidsRoot) return undefined;
-  // As of an unknown one: who is known to the masters is not known here.
+  // The principal is treated as unauthenticated, because the agent does not know the masters' accounts.
   const { principal } = framework;
   const caller = { proof: 'none', principal: principal === '' ? undefined : principal } as const;
   const belonging = { owner: principal ?? '', roles: rolesOfFramework(framework) };

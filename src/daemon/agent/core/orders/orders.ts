@@ -1,4 +1,7 @@
-/** The master's orders about tasks and executors other than running them. None of them may fail; what makes no sense is ignored. */
+/**
+ * Handles the master's task and executor commands other than RunTasks. Handlers never fail; invalid commands are
+ * ignored.
+ */
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { completeTask } from '../executors/end.js';
@@ -58,7 +61,7 @@ export function reconcileTasks(context: TaskContext, message: link.ReconcileTask
   }
 }
 
-/** Its tasks die and nobody is told: the master has removed the framework. */
+/** Kills the tasks of a framework that the master has removed, without sending status updates. */
 export function shutdownFramework(context: TaskContext, frameworkId: string): void {
   const framework = context.state.frameworks.get(frameworkId);
   context.streams.closeFramework(frameworkId);
@@ -67,7 +70,7 @@ export function shutdownFramework(context: TaskContext, frameworkId: string): vo
   endTasksOf(context, framework);
 }
 
-/** For a framework that was ordered to end: kills what runs, forgets what is over. */
+/** Stops a terminating framework's executors and completes its exited tasks. */
 export function endTasksOf(context: TaskContext, framework: FrameworkRecord): void {
   for (const task of [...framework.tasks.values()]) if (task.container.phase === 'over') completeTask(context, task);
   for (const executor of [...framework.executors.values()]) stopExecutor(context, executor, 'FRAMEWORK_REMOVED');
@@ -82,7 +85,7 @@ export function shutdownExecutor(context: TaskContext, message: link.ShutdownExe
   else stopExecutor(context, executor, 'SCHEDULER');
 }
 
-/** Its scheduler is there (again): what waits for it is sent at once. */
+/** Stores the new FrameworkInfo and resends pending updates, because the scheduler has connected. */
 export function updateFramework(context: TaskContext, info: mesos.FrameworkInfo): void {
   const framework = context.state.frameworks.get(info.id?.value ?? '');
   if (framework === undefined) return;
@@ -91,7 +94,10 @@ export function updateFramework(context: TaskContext, info: mesos.FrameworkInfo)
   context.streams.resume(framework.id);
 }
 
-/** May be lost by contract. No executor of a command task listens (docs/protocol.md#how-tasks-end). */
+/**
+ * Forwards a scheduler's message to its executor on a best-effort basis. Command executors receive none
+ * (docs/protocol.md#how-tasks-end).
+ */
 export function passMessage(context: TaskContext, message: link.FrameworkMessage): void {
   const frameworkId = message.framework_id.value;
   const executorId = message.executor_id.value;

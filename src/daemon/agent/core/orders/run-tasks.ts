@@ -1,4 +1,4 @@
-/** RunTasks: takes each task, or answers at once why not. */
+/** Handles RunTasks: accepts each task or immediately reports why it is rejected. */
 import { effectiveTask } from '../../../../runtime/effective-task.js';
 import { findAgentRefusal } from '../../../../runtime/task-refusal.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
@@ -34,19 +34,19 @@ export function runTasks(context: TaskContext, message: link.RunTasks): void {
   }
   const { tasks = [] } = message;
   const refusals = tasks.map((info) => findForbidden(context, message, info) ?? refusalOf(message, info));
-  // Of a group all or none.
+  // A group is accepted or rejected as a whole.
   const ofGroup = message.group ? refusals.find((refusal) => refusal !== undefined) : undefined;
-  // Not by the ids of its tasks, which may come again while the end of one is not acknowledged.
+  // The group id is random, because task ids may be reused while a terminal update is unacknowledged.
   const group = message.group ? freshContainerId(context) : undefined;
   const isTaken = (info: mesos.TaskInfo, i: number) =>
     takeTask(context, message, { frameworkId, info, group, refusal: ofGroup ?? refusals[i] });
   const [isBegun] = tasks.map(isTaken);
   if (group !== undefined) launchEntered(context, message, group);
-  // One that began tells its end itself, even if that was at once.
+  // A launched executor's exit is reported through the normal path, even if it was immediate.
   if (isBegun !== true) tellUnlaunched(context, message);
 }
 
-/** Why none of them can come. */
+/** Returns a reason to reject all tasks of the message, if there is one. */
 function findCommonObstacle(
   { drain, frameworks, full }: AgentState,
   { framework_info, group, tasks = [] }: link.RunTasks,
@@ -58,7 +58,8 @@ function findCommonObstacle(
       reason: 'REASON_CONTAINER_LAUNCH_FAILED',
       message: `The agent takes no tasks until there is room: ${full}`,
     };
-  // The acknowledgement of its end was lost on its way here, and it is ignored: the others would be half a group.
+  // If an acknowledgement was lost, an old task with the same id remains. Ignoring only the duplicate would launch a
+  // partial group.
   const known = frameworks.get(framework_info.id?.value ?? '')?.tasks;
   const isHere = group ? tasks.find(({ task_id }) => known?.has(task_id.value)) : undefined;
   if (isHere === undefined) return undefined;
@@ -66,7 +67,7 @@ function findCommonObstacle(
   return { reason: 'REASON_TASK_GROUP_INVALID', message };
 }
 
-/** Under the built-in executor; others were told of each task. */
+/** Launches a recorded group under the built-in executor. Custom executors were handled as each task was added. */
 function launchEntered(context: TaskContext, { executor, framework_info }: link.RunTasks, group: string): void {
   const framework = context.state.frameworks.get(framework_info.id?.value ?? '');
   const run = framework?.executors.get(executor?.executor_id.value ?? '');
@@ -75,7 +76,10 @@ function launchEntered(context: TaskContext, { executor, framework_info }: link.
   if (tasks.length > 0) launchMembers(context, framework, run, tasks);
 }
 
-/** The master counts an executor from the moment it orders it: it has to hear that there is none. The end of one that lives is told later. */
+/**
+ * Reports an exit for an executor that was never launched, because the master accounts for it from the moment it sends
+ * the launch.
+ */
 function tellUnlaunched(context: TaskContext, { executor, framework_info, launch_executor }: link.RunTasks): void {
   const frameworkId = framework_info.id?.value ?? '';
   if (executor === undefined || !launch_executor) return;
@@ -89,11 +93,14 @@ interface OfferedTask {
   readonly frameworkId: string;
   readonly info: mesos.TaskInfo;
   readonly group: string | undefined;
-  /** How it ended before it began. */
+  /** The terminal outcome of a task that was rejected before launch. */
   readonly refusal: Outcome | undefined;
 }
 
-/** False: it was refused, which is told, or is here already. Either way it begins no executor. */
+/**
+ * Accepts one task. Returns false, and launches no executor, if the task is a duplicate or was rejected with a status
+ * update.
+ */
 function takeTask(context: TaskContext, message: link.RunTasks, offered: OfferedTask): boolean {
   const { frameworkId, group, info, refusal } = offered;
   const { out, state, streams } = context;
@@ -117,7 +124,7 @@ function takeTask(context: TaskContext, message: link.RunTasks, offered: Offered
       taskId,
       fields: ignored.join('; '),
     });
-  // An answer about this id from before it was a task here: the master knows better by now.
+  // Discard any pending "unknown task" update for this id, which is now outdated.
   streams.close(frameworkId, taskId);
   enterTask(context, admitFramework(context, frameworkId, framework), {
     info,
@@ -128,7 +135,7 @@ function takeTask(context: TaskContext, message: link.RunTasks, offered: Offered
   return refusal === undefined;
 }
 
-/** Nothing of them is written down: they never were tasks of this agent. */
+/** Rejects all tasks of the message without checkpointing them. */
 function refuseAll(
   context: TaskContext,
   { framework_info: framework, tasks = [] }: link.RunTasks,

@@ -1,6 +1,6 @@
 /**
- * What an agent tells a master about itself: at first that it is there, later everything it holds, from which a new
- * leader rebuilds its picture of the cluster (docs/protocol.md#after-an-election).
+ * Builds the Register and Reregister messages. Reregister lists everything on the agent, from which a new leader
+ * rebuilds the cluster state (docs/protocol.md#after-an-election).
  */
 import { checkpointedOf } from '../../../../offers/resources/checkpointed.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
@@ -12,7 +12,7 @@ import type { TaskView } from '../model/view.js';
 import { liveExecutors } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
 
-/** Only what this agent does. */
+/** The Mesos agent capabilities that are implemented. */
 const CAPABILITIES: readonly mesos.AgentInfo_Capability_Type[] = [
   'MULTI_ROLE',
   'HIERARCHICAL_ROLE',
@@ -69,7 +69,7 @@ export function agentCapabilities(): mesos.AgentInfo_Capability[] {
   return CAPABILITIES.map((type) => ({ type }));
 }
 
-/** As the APIs show it: a command task is without executor id. */
+/** Converts a task to its API form. A command task has no executor id. */
 export function describeTask(framework: Pick<FrameworkRecord, 'info'>, run: TaskView): mesos.Task {
   const { info } = run;
   return {

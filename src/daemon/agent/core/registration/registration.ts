@@ -1,9 +1,9 @@
 /**
- * Belonging to a master: registers on every new link, registers again when the master says it does not count this agent
- * in, and gives up a link on which no ping comes. See docs/protocol.md#agent-registration.
+ * Registers with the master on every new link and whenever a ping reports the agent as disconnected, and drops a link
+ * without pings. See docs/protocol.md#agent-registration.
  *
- * Invariants: a leader of a lower term than the highest ever seen in its cluster is not followed; cluster and term are durable before
- * anything is said to its leader; an id, once given, is never given up for another.
+ * Invariants: the agent never follows a leader with a term below the highest seen in its cluster; the cluster id and
+ * term are durable before anything is sent; an assigned agent id never changes.
  */
 import { assert } from '../../../../base/assert.js';
 import type { TimerHandle } from '../../../../base/timers.js';
@@ -34,7 +34,7 @@ export class Registration {
     this.#context = context;
   }
 
-  /** Of the leader at the other end of the link. */
+  /** The leader at the other end of the link. */
   get masterInfo(): mesos.MasterInfo | undefined {
     return this.#link?.welcome.master_info;
   }
@@ -43,7 +43,7 @@ export class Registration {
     return this.#link !== undefined;
   }
 
-  /** A master has been asked to take this agent in and has not answered. */
+  /** Whether a registration request is unanswered. */
   get isAsking(): boolean {
     return !this.#context.state.registered && (this.#link?.attempts ?? 0) > 0;
   }
@@ -52,7 +52,8 @@ export class Registration {
     const { out, state } = this.#context;
     this.onLinkLost();
     const term = Number(welcome.term);
-    // The link has made sure that the new one follows the old (link/succession.ts). Its terms begin anew.
+    // The link has verified that the new cluster was restored from the old one (link/succession.ts). Its terms start
+    // over.
     const isSuccessor = state.clusterId !== undefined && state.clusterId !== welcome.cluster_id;
     if (isSuccessor) {
       out.log('info', 'following the restored cluster', { from: state.clusterId, to: welcome.cluster_id, term });
@@ -138,7 +139,7 @@ export class Registration {
     operations.updates.resume();
   }
 
-  /** Nothing ends but, where another process is this agent, this process. */
+  /** Handles a refused registration. Tasks keep running; this process exits only if another one uses its agent id. */
   onTurnedAway({ is_duplicate, message }: link.TurnedAway): void {
     const { out } = this.#context;
     if (is_duplicate) out.emit({ type: 'afterPersist', kind: 'end', end: { kind: 'duplicate', message } });
@@ -150,7 +151,7 @@ export class Registration {
     const { state } = this.#context;
     const hasLeft = state.ending?.why === 'shutdown' || state.ending?.hasUnregistered === true;
     if (current === undefined || state.registered || hasLeft) return;
-    // The master hears now which executors there are.
+    // The first attempt lists the live executors, so earlier exits need no separate report.
     if (current.attempts === 0) state.untoldExits = [];
     const description = describeAgent(this.#context);
     sendWhenDurable(
@@ -190,7 +191,10 @@ export class Registration {
     current.silenceTimer = timers.arm(now.monotonicMs + current.pingTimeoutMs, { kind: 'silence' });
   }
 
-  /** Half fixed, half random: the answer to the last attempt gets its time, and a herd is spread. */
+  /**
+   * Returns the exponential backoff. Its fixed half leaves time for a response, and its random half avoids a thundering
+   * herd.
+   */
   #backoffMs(attempts: number): number {
     const { config, random } = this.#context.options;
     const boundMs = Math.min(

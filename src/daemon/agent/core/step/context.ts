@@ -1,4 +1,4 @@
-/** The state of one agent core and what its parts share. Only the parts of this folder change it, only within a step. */
+/** The state and context shared by the modules of the agent core. Only the core changes it, and only within a step. */
 import type { Instant } from '../../../../base/clock.js';
 import { formatUuid, randomUuidBytes } from '../../../../base/random.js';
 import type { Timers } from '../../../../base/timers.js';
@@ -37,44 +37,47 @@ export interface UntoldExit {
 
 export interface AgentState {
   recovered: boolean;
-  /** The master counts this agent in: updates may flow. False while the link is down. */
+  /** Whether the agent is registered and may send updates. False while the link is down. */
   registered: boolean;
-  /** As in `AgentCoreOptions`, now. */
+  /** The current advertised address. See `AgentCoreOptions`. */
   ip: string;
-  /** With id once admitted. */
+  /** Includes the agent id once a master has assigned one. */
   agentInfo: mesos.AgentInfo;
   clusterId: string | undefined;
   highestTerm: number;
-  /** Configured resources with what was reserved and created since, and what is lent; not allocated. */
+  /**
+   * The configured resources with dynamic reservations and volumes applied, plus revocable resources. Has no allocation
+   * info.
+   */
   total: Resources;
-  /** Of the total: revocable, and no part of the configuration. */
+  /** The oversubscribed (revocable) part of `total`. */
   lent: Resources;
-  /** By uuid, in the order of their arrival: those that are under way, and those whose outcome is not acknowledged. */
+  /** Pending and unacknowledged operations by uuid, in arrival order. */
   readonly operations: Map<string, OperationRecord>;
   drain: Drain | undefined;
-  /** What the machine has run out of; no task is taken meanwhile. */
+  /** Describes the exhausted host resource. New tasks are rejected while it is set. */
   full: string | undefined;
   /** The master that last registered this agent has --no-root-submissions. */
   forbidsRoot?: boolean | undefined;
   readonly frameworks: Map<string, FrameworkRecord>;
   readonly completedFrameworks: Map<string, FrameworkRecord>;
-  /** By id: those that are being made or run. */
+  /** Launching and running containers, by id. */
   readonly liveContainers: Map<string, ContainerRun>;
-  /** Those of groups whose container began to run, or ended, in this event: what follows for the others is still to be done. */
+  /** Group tasks that started or exited during this event and whose group has yet to be updated. */
   readonly changedMembers: TaskRun[];
-  /** Executors that ended while the master does not count this agent in, since it was first told which there are. */
+  /** Executor exits since the first registration attempt, to be reported once the agent is registered. */
   untoldExits: UntoldExit[];
-  /** By the uuid of the order: those whose container is being given another size, or asked whether it could. */
+  /** Task resizes in progress, including dry runs, by request uuid. */
   readonly resizes: Map<string, { readonly task: TaskRun; readonly isTrial: boolean }>;
-  /** What became of such orders while the master does not count this agent in. */
+  /** Resize results to be reported once the agent is registered. */
   readonly untoldResizes: link.TaskResized[];
-  /** Set once the agent is to end; no task is accepted from then on. */
+  /** Set once a permanent shutdown has begun. No tasks are accepted afterwards. */
   ending:
     | { readonly why: 'unregister' | 'shutdown'; readonly message: string; readonly hasUnregistered?: boolean }
     | undefined;
   readonly endedTasks: Map<string, number>;
   launchErrors: number;
-  /** Executors that had to give back what they were lent. */
+  /** Number of revocable executors that were preempted. */
   preemptions: number;
   /** Number of executors that have terminated, including those of command tasks. */
   endedExecutors: number;
@@ -93,7 +96,7 @@ export interface Context {
   readonly state: AgentState;
   readonly out: Outbox;
   readonly timers: Timers<AgentTimer>;
-  /** Of the current step. */
+  /** The time of the current step. */
   now: Instant;
 }
 
@@ -105,12 +108,12 @@ export function freshContainerId(context: Context): string {
   return formatUuid(freshUuid(context));
 }
 
-/** Leaves after this step's changes are durable. Nothing is sent while no master counts this agent in. */
+/** Sends a frame to the master once this step's changes are durable. It is dropped while the link is down. */
 export function sendWhenDurable(context: Context, frame: AgentMessage): void {
   context.out.emit({ type: 'afterPersist', kind: 'send', frame });
 }
 
-/** Its machine has another address. */
+/** Records a change of the host's address. */
 export function moveAgent(context: Context, { hostname, ip }: AgentPlace): void {
   const { state } = context;
   if (state.ip === ip && state.agentInfo.hostname === hostname) return;
@@ -120,7 +123,7 @@ export function moveAgent(context: Context, { hostname, ip }: AgentPlace): void 
   saveAgent(context);
 }
 
-/** Writes what the agent is: id, cluster, term, boot, drain. */
+/** Checkpoints the agent's id, cluster, term, boot id and drain. */
 export function saveAgent({ options, out, state }: Context): void {
   out.persist(
     {

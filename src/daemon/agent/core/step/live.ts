@@ -1,4 +1,4 @@
-/** Finds whose a container is, and who lives: executors and tasks whose container is being made or runs. */
+/** Lookups for the owner of a container, and for live executors and tasks, whose container is launching or running. */
 import { present } from '../../../../base/assert.js';
 import { isTerminal } from '../../../../wire/task-state.js';
 import type { ContainerRun } from '../model/container-run.js';
@@ -12,23 +12,23 @@ export function executorOf({ frameworks }: AgentState, container: ContainerRun):
   return present(executor, 'an executor stays as long as its containers');
 }
 
-/** Of the executor that lives in this very container; undefined: what runs in it is a task. */
+/** Returns the custom executor process in this container, or undefined if the container runs a task directly. */
 export function programIn(state: AgentState, container: ContainerRun): ExecutorProgram | undefined {
   const executor = executorOf(state, container);
   return executor.container === container ? executor.program : undefined;
 }
 
-/** Those whose program runs in this container: its end is theirs. */
+/** Returns the tasks that run in this container and terminate with it. */
 export function tasksIn(state: AgentState, container: ContainerRun): readonly TaskRun[] {
   return [...executorOf(state, container).tasks.values()].filter((task) => task.container === container);
 }
 
-/** Those that hold a part of what their executor's container may use. */
+/** Returns the executor's non-terminal tasks, which contribute to its container's size. */
 export function liveTasksOf({ tasks }: ExecutorRun): readonly TaskRun[] {
   return [...tasks.values()].filter(({ state }) => !isTerminal(state));
 }
 
-/** The task and those that share its fate until they are delivered. */
+/** Returns the live, undelivered tasks among `task` and its group. */
 export function undeliveredWith(executor: ExecutorRun, task: TaskRun): readonly TaskRun[] {
   const isOneOf = (other: TaskRun) => other === task || (task.group !== undefined && other.group === task.group);
   return liveTasksOf(executor).filter((other) => isOneOf(other) && other.delivery !== 'sent');

@@ -1,7 +1,7 @@
 /**
- * Collects the effects of one step. An executor or a task that changed several times in it is written once, as it is at the end.
+ * Collects the effects of one step. An executor or task that changes several times is written once, in its final state.
  *
- * Invariant: in the list of changes a row's removal stands where it was asked for, and its last write after it.
+ * Invariant: a row's removal keeps its position in the list of changes, and any later write of that row follows it.
  */
 
 import { type ExecutorRun, toCheckpointExecutor } from '../model/executor-run.js';
@@ -15,13 +15,13 @@ export class Outbox {
   readonly #executors = new Map<ExecutorRun, Durability>();
   readonly #tasks = new Map<TaskRun, Durability>();
 
-  /** Any effect but a persist. */
+  /** Queues an effect other than a checkpoint change. */
   emit(effect: Exclude<AgentEffect, { readonly type: 'persist' }>): void {
     this.#effects.push(effect);
   }
 
   persist(change: CheckpointChange, durability: Durability): void {
-    // What is to be forgotten must not be written after it.
+    // Deferred writes must not recreate rows after the clear.
     if (change.kind === 'clear') {
       this.#executors.clear();
       this.#tasks.clear();
@@ -29,7 +29,7 @@ export class Outbox {
     this.#effects.push({ type: 'persist', kind: 'change', change, durability });
   }
 
-  /** Writes the executor's row at the end of the step; its tasks have their own. Of a command task the row of the task says all. */
+  /** Writes the executor's row at the end of the step, without its tasks. A command executor has no row. */
   saveExecutor(executor: ExecutorRun, durability: Durability): void {
     if (executor.info !== undefined) mark(this.#executors, executor, durability);
   }
@@ -55,7 +55,7 @@ export class Outbox {
     this.#effects.push({ type: 'now', kind: 'log', level, message, fields });
   }
 
-  /** The effects since the last call. */
+  /** Returns and clears the collected effects. */
   take(): readonly AgentEffect[] {
     for (const [executor, durability] of this.#executors)
       this.persist({ kind: 'put-executor', executor: toCheckpointExecutor(executor) }, durability);
@@ -69,7 +69,7 @@ export class Outbox {
   }
 }
 
-/** The stronger durability stays. */
+/** Marks a row for writing, with the strongest durability requested. */
 function mark<T>(rows: Map<T, Durability>, row: T, durability: Durability): void {
   rows.set(row, rows.get(row) === 'machine' ? 'machine' : durability);
 }

@@ -1,4 +1,4 @@
-/** Where a task is, as the shell has to know it to run something for it. */
+/** Builds the `TaskPlace` that the shell needs to run a process for a task. */
 import { type EffectiveTask, effectiveTask } from '../../../../runtime/effective-task.js';
 import { namedNetworks } from '../../../../wire/named-networks.js';
 import type { FrameworkRecord } from '../model/framework.js';

@@ -1,8 +1,8 @@
-/** What a check found, as the statuses of its task say it (`check_status`). Pure. */
+/** Converts check results to the `check_status` field of task statuses. */
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { CheckFinding } from '../protocol.js';
 
-/** The type of the check and its member, empty until there is a result; an error has none either. */
+/** Builds the check status. Its type-specific member is empty before the first result and after an error. */
 export function checkStatusOf(check: mesos.CheckInfo, finding?: CheckFinding): mesos.CheckStatusInfo {
   switch (check.type) {
     case 'COMMAND':

@@ -1,4 +1,4 @@
-/** The context together with the streams and the operations: what the parts that decide about tasks work on. */
+/** The core context plus the update streams and operations, used by the modules that manage tasks. */
 
 import type { Operations } from '../operations/operations.js';
 import type { Context } from '../step/context.js';

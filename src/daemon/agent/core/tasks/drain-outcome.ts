@@ -1,9 +1,9 @@
-/** What a kill is called while the agent drains. Pure. See docs/protocol.md#draining. */
+/** Adjusts the state and reason of killed tasks during a drain. See docs/protocol.md#draining. */
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { hasCapability } from '../model/framework.js';
 import type { Outcome } from './ending.js';
 
-/** Other ends than kills pass unchanged. */
+/** Outcomes other than kills are returned unchanged. */
 export function outcomeWhileDraining(
   outcome: Outcome,
   config: mesos.DrainConfig,
