@@ -1,7 +1,7 @@
 /**
- * Starts an agent and ends it: opens the checkpoint, listens, takes over the containers of an earlier process, then looks
- * for its master. While it recovers, its server already answers, with 503. Usable in any process: it installs no signal
- * handlers and never exits. See docs/protocol.md#agent-recovery.
+ * Starts and stops an agent. Startup opens the checkpoint, listens, recovers containers and then connects to the
+ * master. The server responds with 503 during recovery. The agent can be embedded in any process, because it installs
+ * no signal handlers and never calls exit. See docs/protocol.md#agent-recovery.
  */
 import { resolve as absolute } from 'node:path';
 import { present } from '../../base/assert.js';
@@ -84,7 +84,7 @@ import { findFates } from './shell/fates.js';
 import { Guests } from './shell/guests.js';
 import { Sandboxes } from './shell/sandboxes.js';
 
-/** Stand-ins for parts of the machine; for tests. */
+/** Overrides of system dependencies, for tests. */
 export interface AgentParts {
   createContainerizer?(options: LinuxContainerizerOptions): Promise<Containerizer>;
   readonly bootId?: string | undefined;
@@ -92,15 +92,17 @@ export interface AgentParts {
   readonly httpLimits?: Partial<HttpLimits> | undefined;
 }
 
-/** The containerizer waits for launches and ends under way. */
+/** Deadline for closing the containerizer, which waits for launches and terminations in progress. */
 const CONTAINERIZER_DEADLINE_MS = 15_000;
 const CHECKPOINT_DEADLINE_MS = 30_000;
 
 /**
- * Resolves when the agent has recovered and looks for its master; `registered` of the handle tells when it found one.
- * Aborting `signal` stops the agent and leaves its containers running. Rejects with a MesoError: ADDRESS_NOT_ALLOWED, ADDRESS_MISSING,
- * PORT_IN_USE, BAD_INPUT, NOT_ALLOWED, ISOLATION_MISSING, SUPERVISOR_MISSING, REFUSED (the machine differs from what the
- * cluster was told), WORK_DIR_LOCKED, WORK_DIR_CORRUPT, WORK_DIR_NEWER or DISK; nothing stays open then.
+ * Resolves when the agent has recovered and starts connecting; the handle's `registered` resolves once a master admits
+ * it. Aborting `signal` stops the agent and leaves its containers running.
+ *
+ * On failure it releases everything and rejects with ADDRESS_NOT_ALLOWED, ADDRESS_MISSING, PORT_IN_USE, BAD_INPUT,
+ * NOT_ALLOWED, ISOLATION_MISSING, SUPERVISOR_MISSING, REFUSED (the host differs from its registration),
+ * WORK_DIR_LOCKED, WORK_DIR_CORRUPT, WORK_DIR_NEWER or DISK.
  */
 export async function startAgent(
   config: AgentConfig,
@@ -141,25 +143,24 @@ class RunningAgent implements AgentHandle {
   readonly #registered = deferred<string>();
   readonly #ended = deferred<AgentEnd>();
   #bound: Endpoint = { ip: '', port: 0 };
-  /** Where others find it. */
   #address: AdvertisedAddress = { ip: '', port: 0, hostname: '' };
   #containerizer: Containerizer | undefined;
   #guests: Guests | undefined;
   #sessions: Sessions | undefined;
   #clientContainers: ClientContainers | undefined;
   readonly #ends = new Ends();
-  /** Set before anybody can connect. */
+  /** Set before the server starts listening. */
   #access: AgentAccess = {};
   #drivers: AgentDrivers | undefined;
   readonly #tls: OwnTls;
   readonly #masters: KnownMasters;
-  /** undefined: the cluster is open. */
+  /** Undefined in an unsecured cluster. */
   #security: AgentSecurity | undefined;
   #core: AgentCore | undefined;
   #shell: AgentShell | undefined;
   #recoveryMs: number | undefined;
   #failure: Error | undefined;
-  /** Ends of containers that were reported before the core could hear of them. */
+  /** Container exits reported before the core finished recovery. */
   #early: { readonly termination: ContainerTermination; readonly handled: () => void }[] = [];
 
   constructor(config: AgentConfig, tls: OwnTls, logger: Logger, parts: AgentParts) {
@@ -235,7 +236,7 @@ class RunningAgent implements AgentHandle {
     return this.#ended.promise;
   }
 
-  /** `signal`: ends waiting for masters that are to let it join. */
+  /** `signal` aborts the wait for a master to accept the join. */
   async start(signal?: AbortSignal): Promise<void> {
     let state = await this.#store.load();
     const hasRunBefore = state.agent !== undefined;
@@ -294,7 +295,7 @@ class RunningAgent implements AgentHandle {
     this.#logger.info({ url, agentId: this.agentId, isolation }, 'agent is ready');
   }
 
-  /** A start that failed: undoes what it did. Returns what it failed with first. */
+  /** Cleans up after a failed start and returns the original error. */
   async abandon(error: unknown): Promise<unknown> {
     await this.#lifecycle.stop('the start failed');
     return this.#failure ?? error;
@@ -329,7 +330,7 @@ class RunningAgent implements AgentHandle {
     return this.#core?.view.recovered === true ? this.#core.view : undefined;
   }
 
-  /** A lease may have given the machine another address. */
+  /** Refreshes the advertised address, which a DHCP lease may have changed. */
   #locate(): AdvertisedAddress {
     this.#address = advertisedAddress(this.#config, this.#bound, this.#address.ip);
     return this.#address;
@@ -431,7 +432,7 @@ class RunningAgent implements AgentHandle {
     });
   }
 
-  /** What was reserved and created stays with the machine. */
+  /** Clears the checkpoint, except for reservations and volumes. */
   async #forgetAgent({ resources }: CheckpointState): Promise<CheckpointState> {
     await this.#store.commit([{ kind: 'clear' }], 'machine');
     return { frameworks: [], executors: [], tasks: [], updates: [], containers: [], operations: [], resources };
@@ -474,7 +475,7 @@ class RunningAgent implements AgentHandle {
     return containerizer;
   }
 
-  /** Settles when its end is durable. */
+  /** Handles a container exit. Resolves once it is durable. */
   #onTerminated(termination: ContainerTermination): Promise<void> {
     const heard = this.#hear(termination);
     const release = () => this.#images.release(termination.containerId);
@@ -490,7 +491,7 @@ class RunningAgent implements AgentHandle {
     return new Promise((handled) => this.#early.push({ termination, handled }));
   }
 
-  /** Settles when the core knows. */
+  /** Reports an exit to the core and to waiting clients. Resolves once the core has processed it. */
   #tell(shell: AgentShell, termination: ContainerTermination): Promise<void> {
     const heard = shell.onTerminated(termination);
     this.#ends.tell(termination, heard);
@@ -534,7 +535,7 @@ class RunningAgent implements AgentHandle {
       this.#tell(shell, termination).then(handled, () => undefined);
   }
 
-  /** Says what is missing; what is left of destroyed volumes is deleted meanwhile. */
+  /** Logs missing volume directories, and deletes the remains of destroyed volumes in the background. */
   async #inspectVolumes(state: CheckpointState): Promise<void> {
     for (const volume of await this.#volumes.findMissing(expectedVolumes(state)))
       this.#logger.error(
@@ -551,7 +552,7 @@ class RunningAgent implements AgentHandle {
     try {
       this.#announce();
     } catch (error) {
-      // It says where the agent listens since the start; on a full disk it goes on without the id.
+      // The file written at startup already has the address. On a full disk it only lacks the agent id.
       this.#logger.warn({ reason: messageOf(error) }, 'the ready file could not be renewed');
     }
     this.#registered.resolve(agentId);
@@ -564,7 +565,7 @@ class RunningAgent implements AgentHandle {
     if (!this.isRegistered) this.#lifecycle.defer('ready file', () => removeReadyFile(readyFile));
   }
 
-  /** An agent whose checkpoint is cleared leaves nothing on the machine. */
+  /** Stops the agent. If the checkpoint was cleared, it first kills client containers, which would be orphaned. */
   async #leave(end: CoreEnd): Promise<void> {
     if (end.kind === 'unregistered' || end.kind === 'shut-down') await this.#clientContainers?.end();
     await this.#end(agentEndOf(end, this.#config.workDir), end.kind);

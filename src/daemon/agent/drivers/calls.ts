@@ -1,4 +1,4 @@
-/** What the driver of an executor sends, as the call of the v1 API that means the same. Pure. */
+/** Translates v0 executor driver messages into v1 calls. */
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import { decodeProtobuf } from '../../../wire/codec.js';
 import type * as executor from '../../../wire/gen/executor.js';
@@ -15,7 +15,7 @@ const READERS: ReadonlyMap<string, Reader> = new Map([
   row(internal.ReregisterExecutorMessage, ({ tasks, updates = [], ...ids }) => ({
     ...ids,
     type: 'SUBSCRIBE',
-    // One that is no update does not cost the executor its return.
+    // Invalid updates are skipped so that they do not fail the reregistration.
     subscribe: { unacknowledged_tasks: tasks, unacknowledged_updates: updates.map(updateOf).filter(isUpdate) },
   })),
   row(internal.StatusUpdateMessage, ({ update: sent }) => {
@@ -32,7 +32,7 @@ const READERS: ReadonlyMap<string, Reader> = new Map([
   })),
 ]);
 
-/** `name`: the full name of the message. */
+/** Decodes a driver message. `name` is its fully qualified protobuf name. */
 export function readCall(name: string, body: Uint8Array): Said | Rejection {
   return READERS.get(name)?.(body) ?? reject('unimplemented', 'An agent takes no such message');
 }
@@ -47,7 +47,7 @@ function row<T extends object>(type: MessageType<T>, toCall: (message: T) => exe
   return [type.fullName, read] as const;
 }
 
-/** Drivers have the uuid and the time beside the status, and leave its source to the agent. */
+/** Converts a v0 update, which has its uuid and timestamp outside the status and leaves the source to the agent. */
 function updateOf({
   status,
   timestamp,

@@ -1,6 +1,6 @@
 /**
- * Where the connections of drivers come in. While the agent recovers they wait unread: a driver registers once, and ends when it is turned away. An
- * agent that speaks TLS to others hears plain ones from its own machine and its containers only.
+ * Admits connections from v0 drivers. During recovery they are held unread, because a driver registers only once and
+ * exits if refused. An agent that requires TLS accepts plaintext only from its own host and containers.
  */
 import type { Socket } from 'node:net';
 import { systemClock } from '../../../base/system/clock.js';
@@ -14,17 +14,17 @@ import { Reminder } from '../../link/reminder.js';
 import type { AgentView, ExecutorView } from '../core/model/view.js';
 
 export interface DriverDoorOptions {
-  /** Who gets those that are let in. */
+  /** The libprocess transport that receives admitted connections. */
   readonly office: Diversion;
   readonly logger: Logger;
   readonly takesPlainFromAll: boolean;
-  /** undefined while the agent recovers. */
+  /** Returns undefined while the agent recovers. */
   findView(): AgentView | undefined;
 }
 
 export class DriverDoor implements Diversion {
   readonly #options: DriverDoorOptions;
-  /** No more than the server takes. */
+  /** Connections held during recovery, bounded by the server's connection limit. */
   readonly #waiting = new Set<Socket>();
   readonly #refusals = new Reminder(systemClock);
 
@@ -51,7 +51,7 @@ export class DriverDoor implements Diversion {
     }
   }
 
-  /** The agent has recovered. */
+  /** Processes the held connections once the agent has recovered. */
   open(): void {
     const waiting = [...this.#waiting];
     this.#waiting.clear();
@@ -68,7 +68,10 @@ function isOfExecutor({ frameworks }: AgentView, ip: string): boolean {
   return executors.some((executor) => mayHaveAddress(executor, ip));
 }
 
-/** An engine tells the addresses of a container only when its program runs, and none of one that is in the network of another. */
+/**
+ * Whether the executor could have this IP. Unknown addresses match, because Docker reports them only once a container
+ * runs, and never if it shares another container's network.
+ */
 function mayHaveAddress({ container: { networks, phase }, info, program }: ExecutorView, ip: string): boolean {
   if (program === undefined || phase === 'over' || hasMachineNetwork(info?.container)) return false;
   const addresses = networks?.flatMap(({ ip_addresses = [] }) => ip_addresses);

@@ -1,6 +1,6 @@
 /**
- * Between the core and the drivers of executors: their messages become calls, and what they are told leaves on one link for each, in its order. Who
- * may say what, and what follows from a link that was lost, is the core's.
+ * Connects the core to v0 executor drivers. Incoming messages become calls, and events are sent in order on one link
+ * per driver. The core validates senders and handles lost links.
  */
 import { isRejection } from '../../../base/rejection.js';
 import { systemClock } from '../../../base/system/clock.js';
@@ -15,14 +15,14 @@ import type { AgentDrivers } from './open-drivers.js';
 
 export interface DriverSessionsOptions extends Pick<AgentDrivers, 'names' | 'office'> {
   readonly logger: Logger;
-  /** Of the agent, HOST:PORT. */
+  /** Returns the agent's HOST:PORT. */
   endpoint(): string;
   post(event: AgentEvent): void;
 }
 
 export class DriverSessions {
   readonly #options: DriverSessionsOptions;
-  /** By container. */
+  /** Driver links by container id. */
   readonly #links = new Map<string, Link>();
   readonly #complaints: Complaints;
 
@@ -40,7 +40,7 @@ export class DriverSessions {
     (this.#links.get(letter.to.containerId) ?? this.#link(letter.to)).send(name, body);
   }
 
-  /** After what it was told. */
+  /** Closes the driver's link after sending its queued messages. */
   forget(containerId: string): void {
     this.#links.get(containerId)?.close();
     this.#links.delete(containerId);
@@ -75,7 +75,7 @@ export class DriverSessions {
     return link;
   }
 
-  /** A driver that is called back sends to this one from then on. */
+  /** Returns the agent's UPID for this container. After Reconnect, the driver sends to this UPID. */
   #ownPid(containerId: string | undefined): string {
     return `${this.#options.names.nameFor(containerId)}@${this.#options.endpoint()}`;
   }

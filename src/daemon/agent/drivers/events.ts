@@ -1,4 +1,4 @@
-/** What the core tells the driver of an executor, as the message that means the same. Pure. */
+/** Translates executor events into v0 driver messages. */
 import { present } from '../../../base/assert.js';
 import * as internal from '../../../wire/gen/internal.js';
 import { type Outgoing, outgoing } from '../../libprocess/outgoing.js';
@@ -6,7 +6,7 @@ import type { DriverLetter } from '../core/protocol.js';
 
 export const SHUTDOWN = outgoing(internal.ShutdownExecutorMessage, {});
 
-/** Drivers are told no heartbeat, no error and no group. */
+/** Encodes an event. Drivers never receive HEARTBEAT, ERROR or LAUNCH_GROUP. */
 export function messageOf({ agent, event, framework, to }: DriverLetter): Outgoing {
   const slave_id = present(agent.id, 'an agent with executors has its id');
   const framework_id = { value: to.frameworkId };

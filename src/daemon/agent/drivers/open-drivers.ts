@@ -1,4 +1,4 @@
-/** What an agent has for executors on the old driver from the moment at which it listens. */
+/** Creates the components that serve v0 driver executors as soon as the agent listens. */
 import type { Logger } from '../../../base/system/logger.js';
 import { createHostGuard } from '../../../http/host-guard.js';
 import type { AgentConfig } from '../../config/agent-config.js';
@@ -13,7 +13,9 @@ export interface AgentDrivers {
   readonly office: PostOffice;
   readonly door: DriverDoor;
   readonly names: ProcessNames;
-  /** Before the server, which would wait for their connections. Executors wait for the next agent. */
+  /**
+   * Closes driver connections. Call it before closing the server, which would wait for them. Executors keep running.
+   */
   close(): void;
 }
 
@@ -21,11 +23,11 @@ export interface AgentDriversOptions {
   readonly config: AgentConfig;
   readonly logger: Logger;
   readonly access: AgentAccess;
-  /** undefined while the agent recovers. */
+  /** Returns undefined while the agent recovers. */
   findView(): AgentView | undefined;
 }
 
-/** undefined: they are turned off. */
+/** Returns undefined if v0 drivers are disabled. */
 export function openDrivers({ access, config, findView, logger }: AgentDriversOptions): AgentDrivers | undefined {
   if (config.v0Drivers === false) return undefined;
   const office = new PostOffice({

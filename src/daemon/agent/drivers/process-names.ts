@@ -1,36 +1,37 @@
 /**
- * What an agent calls itself in libprocess. An executor on the old driver shows no token, but it sends to whatever name MESOS_SLAVE_PID gives it. So
- * where executors have to prove who they are, each is given a name that only this agent can have made, and that says whose it is.
+ * The agent's libprocess process names. A v0 driver presents no token, but it sends to the name in MESOS_SLAVE_PID. If
+ * executors must authenticate, each therefore gets a name with its container id and an HMAC that only this agent can
+ * compute.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { DriverSender } from '../core/protocol.js';
 
-/** Tools put it in front of every path. */
+/** The standard process name, which tools use as a URL path prefix. */
 export const AGENT_PROCESS_NAME = 'slave(1)';
-/** With the id of a container and its secret. The v1 library of Mesos puts such a name in front of its path, too. */
+/** Matches a name with a container id and its HMAC. The Mesos v1 executor library also uses it as a path prefix. */
 export const SECRET_PROCESS_NAME = /^slave\(1\)\.([\w-]+)\.([0-9a-f]{32})$/;
 
 export class ProcessNames {
   readonly #key: Uint8Array | undefined;
 
-  /** `key`: undefined if everybody is believed. */
+  /** `key` is undefined if executors are not authenticated. */
   constructor(key: Uint8Array | undefined) {
     this.#key = key;
   }
 
-  /** As the executor in this container knows the agent. */
+  /** Returns the agent's process name for the executor in this container. */
   nameFor(containerId: string | undefined): string {
     if (this.#key === undefined || containerId === undefined) return AGENT_PROCESS_NAME;
     const secret = createHmac('sha256', this.#key).update(`libprocess ${containerId}`).digest('hex').slice(0, 32);
     return `${AGENT_PROCESS_NAME}.${containerId}.${secret}`;
   }
 
-  /** What it proves to send to this name; undefined: there is no such process. */
+  /** Returns the container that a destination name authenticates, or undefined if the name is invalid. */
   read(name: string): Pick<DriverSender, 'containerId'> | undefined {
     const containerId = SECRET_PROCESS_NAME.exec(name)?.[1];
     if (containerId === undefined)
       return name === AGENT_PROCESS_NAME && this.#key === undefined ? { containerId } : undefined;
-    // Without a key it is of the time when there was one.
+    // Without a key, accept names that were issued while authentication was enabled.
     const isTrue =
       this.#key === undefined || timingSafeEqual(Buffer.from(name), Buffer.from(this.nameFor(containerId)));
     return isTrue ? { containerId } : undefined;

@@ -1,4 +1,7 @@
-/** `/metrics/snapshot` of an agent: names and meaning as in Mesos (docs/protocol.md#metrics). Pure, but for the system's. */
+/**
+ * Collects the agent's `/metrics/snapshot`, with the names and meanings of Mesos (docs/protocol.md#metrics). Only the
+ * system metrics perform I/O.
+ */
 
 import type { Resources } from '../../../offers/resources/resources.js';
 import type { Containerizer } from '../../../runtime/containerizer.js';

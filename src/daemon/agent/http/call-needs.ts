@@ -1,4 +1,4 @@
-/** What each call of the agent's APIs takes of whoever makes it. docs/security.md has the actions for users. */
+/** The permissions required by each call of the agent's APIs. docs/security.md documents the actions. */
 import { atDoor, byObject, type CallNeeds } from '../../../http/access.js';
 import type * as agent from '../../../wire/gen/agent.js';
 import type * as executor from '../../../wire/gen/executor.js';
@@ -35,7 +35,7 @@ export const OPERATOR_CALL_NEEDS: CallNeeds<agent.Call_Type> = {
   ),
   ATTACH_CONTAINER_INPUT: byObject('attach_containers_input'),
   ATTACH_CONTAINER_OUTPUT: byObject('attach_containers_output'),
-  // One with a parent is judged as nested.
+  // A container with a parent is authorized with the nested action.
   LAUNCH_CONTAINER: byObject('launch_standalone_containers', 'launch_nested_containers_under_parent_with_user'),
   WAIT_CONTAINER: byObject('wait_standalone_containers', 'wait_nested_containers'),
   KILL_CONTAINER: byObject('kill_standalone_containers', 'kill_nested_containers'),

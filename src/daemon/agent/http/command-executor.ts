@@ -1,7 +1,6 @@
 /**
- * The executor that a command task is shown under. There is no such process here, but every tool for Mesos looks for tasks
- * below executors, so the agent describes the one that Mesos would have generated. Pure.
- * See docs/protocol.md#how-tasks-end.
+ * Builds the ExecutorInfo that Mesos would generate for a command task. No such process exists here, but Mesos tools
+ * look for tasks under executors. See docs/protocol.md#how-tasks-end.
  */
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { hideInCommand, hideInContainer } from '../../../wire/hide-secrets.js';

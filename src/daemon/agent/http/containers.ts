@@ -1,4 +1,7 @@
-/** Containers with their status and statistics, a bounded number looked at at once. See docs/protocol.md#agent-calls. */
+/**
+ * Lists containers with their status and statistics, queried with limited concurrency. See
+ * docs/protocol.md#agent-calls.
+ */
 import type * as agent from '../../../wire/gen/agent.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { outermost } from '../containers/container-id.js';
@@ -12,24 +15,24 @@ const LOOKED_AT_ONCE = 16;
 
 export type DescribedContainer = agent.Response_GetContainers_Container & { readonly source?: string | undefined };
 
-/** Besides those of executors. */
+/** Selects the containers to list in addition to those of executors. */
 export interface MoreContainers {
-  /** In others. */
+  /** Whether to include nested containers. */
   readonly nested: boolean;
-  /** Of no executor, nor in one of those. */
+  /** Whether to include containers that belong to no executor. */
   readonly standalone: boolean;
-  /** Whether whoever asks may know of it. */
+  /** Whether the caller may view the container. */
   sees(id: mesos.ContainerID): boolean;
 }
 
-/** One that runs, as it is known without asking the machine. */
+/** A running container, described without querying the containerizer. */
 interface Subject {
-  /** Of the containerizer. */
+  /** The id used by the containerizer. */
   readonly containerId: string;
   readonly description: DescribedContainer;
 }
 
-/** Containers that end meanwhile are described without status. */
+/** Describes the selected containers. Those that exit meanwhile have no current status. */
 export async function describeContainers(
   site: AgentSite,
   view: AgentView,
@@ -94,7 +97,7 @@ function latestStatus(task: TaskView | undefined): mesos.ContainerStatus | undef
 async function describeContainer(site: AgentSite, { containerId, description }: Subject): Promise<DescribedContainer> {
   const [status, statistics] = await Promise.all([site.status(containerId), site.usage(containerId)]);
   const { container_id, container_status: latest } = description;
-  // The containerizer knows it by a name of its own.
+  // Replace the containerizer's internal id with the one that clients know.
   const named = status && { ...status, container_id };
   return { ...description, container_status: { ...latest, ...named }, resource_statistics: statistics };
 }

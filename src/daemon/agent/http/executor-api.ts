@@ -1,6 +1,6 @@
 /**
- * `POST /api/v1/executor`: everything about a call of an executor that can be said without knowing any. Whose it is, and what follows, is
- * the core's. See docs/protocol.md#executor-calls.
+ * Handles `POST /api/v1/executor`. It validates the call and the sender's claims; the core looks up the executor and
+ * acts. See docs/protocol.md#executor-calls.
  */
 import { reject } from '../../../base/rejection.js';
 import * as executor from '../../../wire/gen/executor.js';

@@ -1,4 +1,4 @@
-/** What an agent gives to Prometheus: the metrics of Mesos, and whether its machine is full. See src/daemon/metrics/DESIGN.md. */
+/** The agent's Prometheus metrics: those of Mesos, plus host resource exhaustion. See src/daemon/metrics/DESIGN.md. */
 import type { Exposition } from '../../metrics/exposition.js';
 import { addNamed, addResources, type NamedFamily } from '../../metrics/named-families.js';
 import type { MetricSources } from './agent-metrics.js';
@@ -92,7 +92,7 @@ const FAMILIES: readonly NamedFamily[] = [
   },
 ];
 
-/** `metrics`: of the same moment. */
+/** Adds the agent's metrics to `into`. `metrics` must have been collected from the same sources just before. */
 export function exposeAgent(
   into: Exposition,
   metrics: ReadonlyMap<string, number>,

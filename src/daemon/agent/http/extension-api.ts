@@ -1,4 +1,4 @@
-/** `POST /api/mesoctl/v1` of an agent: what Mesos' own API has no place for. docs/extension-api.md describes it for users. */
+/** Handles `POST /api/mesoctl/v1`, the agent calls that the Mesos API lacks. See docs/extension-api.md. */
 import { messageOf } from '../../../base/error.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import type { Exchange } from '../../../http/exchange.js';

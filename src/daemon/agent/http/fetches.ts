@@ -1,4 +1,7 @@
-/** `GET /fetches`: how far the images and files are that tasks wait for. Beyond the Mesos API; see docs/extension-api.md#files-of-tasks. */
+/**
+ * Handles `GET /fetches`, the download progress of task images and files. It extends the Mesos API; see
+ * docs/extension-api.md#files-of-tasks.
+ */
 import type { DownloadProgress } from '../../../wire/download-progress.js';
 import { downloadsOf } from '../shell/downloads.js';
 import type { AgentSite } from './site.js';

@@ -11,7 +11,7 @@ import { describeState } from './legacy-state.js';
 import { NOT_RECOVERED } from './operator-api.js';
 import type { AgentHandler, AgentSite } from './site.js';
 
-/** Answers with what `describe` makes, once the agent has recovered. */
+/** Returns a handler that responds with the result of `describe`, or with 503 during recovery. */
 function recoveredOnly(
   describe: (site: AgentSite, view: AgentView, exchange: Exchange) => unknown | Promise<unknown>,
 ): AgentHandler {
@@ -26,7 +26,10 @@ export const handleState = recoveredOnly((site, view, exchange) =>
   describeState(site, view, { view: visibleView(view, exchange), flags: exchange.approves('view_flags') }),
 );
 
-/** Selected by container, by framework, or by framework and executor: executors of two frameworks may have the same id. */
+/**
+ * Lists containers, filtered by container, framework, or framework and executor. An executor id alone is ambiguous
+ * across frameworks.
+ */
 export const handleContainers: AgentHandler = (site, exchange) => {
   const { query } = exchange;
   const isExecutorAlone = query.has('executor_id') && !query.has('framework_id');
@@ -68,7 +71,7 @@ export const handleStatistics = recoveredOnly(async (site, view, exchange) => {
     .map((container) => ({ ...describeOwner(container), ...describeStatistics(container) }));
 });
 
-/** What the containerizer is about: containers that do not run yet. */
+/** Lists the containerizer's pending operations, which are the launches in progress. */
 export const handlePending = recoveredOnly((_site, { frameworks }) => {
   const runs = [...frameworks.values()].flatMap(({ executors, tasks }) => [...executors.values(), ...tasks.values()]);
   const launching = runs

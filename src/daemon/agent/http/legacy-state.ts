@@ -1,4 +1,6 @@
-/** `GET /state` of an agent, in the shape that tools of twenty years read. See docs/protocol.md#older-endpoints. */
+/**
+ * Builds the agent's `GET /state` in the legacy format that existing tools read. See docs/protocol.md#older-endpoints.
+ */
 import { Resources } from '../../../offers/resources/resources.js';
 import * as mesos from '../../../wire/gen/mesos.js';
 import { isTerminal } from '../../../wire/task-state.js';
@@ -18,13 +20,13 @@ import { commandExecutor } from './command-executor.js';
 import type { AgentSite } from './site.js';
 import { isCommandTask, isQueued } from './snapshot.js';
 
-/** What whoever asks may see. */
+/** The state that the caller may view, and whether it may view the flags. */
 interface Seen {
   readonly view: AgentView;
   readonly flags: boolean;
 }
 
-/** The totals are for everybody. */
+/** Builds the response. Resource totals are not filtered by permissions. */
 export function describeState(site: AgentSite, view: AgentView, seen: Seen): JsonObject {
   const { agentInfo, masterInfo } = view;
   const { completedFrameworks, frameworks } = seen.view;
@@ -49,7 +51,7 @@ export function describeState(site: AgentSite, view: AgentView, seen: Seen): Jso
   };
 }
 
-/** What tasks that have not ended hold, and executors that live. */
+/** Returns the resources of all non-terminal tasks and live executors. */
 export function allocated(view: AgentView): Resources {
   const held = [...view.frameworks.values()].flatMap(({ executors, tasks }) => [
     ...[...tasks.values()]
@@ -132,7 +134,10 @@ function describeProgram(site: AgentSite, framework: FrameworkView, executor: Ex
   ];
 }
 
-/** An executor may begin anew under its old id, in another directory: each of its tasks is shown where its files are. */
+/**
+ * Returns the tasks of one executor run. An executor id may be reused with a new sandbox, and each task is listed under
+ * the run that has its files.
+ */
 function tasksOf(
   { completedExecutors, completedTasks, executors }: FrameworkView,
   executor: ExecutorView,
@@ -148,7 +153,7 @@ function tasksOf(
   return [...completed, ...(now?.tasks.values() ?? [])].filter((task) => runOf(task) === executor);
 }
 
-/** The agent's spelling of an executor differs from the master's: `id` and where its files are. */
+/** Describes a command task's executor. Unlike the master's format, the agent's has `id` and the sandbox directory. */
 function describeTaskExecutor(site: AgentSite, framework: FrameworkView, task: TaskView): JsonObject {
   const executor = commandExecutor(task);
   const described = describeLegacyTask(describeTask(framework, task), roleOf(framework.info));

@@ -1,4 +1,4 @@
-/** Puts the HTTP server of an agent together, and has it listen. */
+/** Assembles and starts the agent's HTTP server. */
 import { systemClock } from '../../../base/system/clock.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { createHostGuard } from '../../../http/host-guard.js';
@@ -18,22 +18,22 @@ import type { AgentSite } from './site.js';
 export interface ListenOptions {
   readonly site: AgentSite;
   readonly logger: Logger;
-  /** Ends what is opened here. */
+  /** Closes the server and the audit log at shutdown. */
   readonly lifecycle: Lifecycle;
   readonly access: AgentAccess;
   readonly drivers: AgentDrivers | undefined;
   readonly isSecured: boolean;
   readonly ip: string;
   readonly limits: Partial<HttpLimits> | undefined;
-  /** Of the last time. */
+  /** The port that the previous agent process used. */
   readonly lastPort: number | undefined;
   agentId(): string | undefined;
 }
 
-/** What open requests get to finish with at shutdown, ms. */
+/** Time for open requests to finish at shutdown. */
 const CLOSE_GRACE_MS = 1_000;
 
-/** Prefers the port of the last time where any will do: what others remember of this agent stays true. */
+/** Starts listening. With port 0 it tries the previous port first, so that addresses cached by clients stay valid. */
 export async function listenAsAgent(options: ListenOptions): Promise<Endpoint> {
   const { access, agentId, drivers, ip, isSecured, lastPort, lifecycle, logger, site } = options;
   const { config } = site;

@@ -1,7 +1,6 @@
 /**
- * `POST /api/v1` of an agent: calls that read, and those about containers (containers/). Everything is answered 503 until the agent has
- * recovered.
- * See docs/protocol.md#agent-calls.
+ * Handles the agent's `POST /api/v1`: read calls and container calls (containers/). It responds with 503 until the
+ * agent has recovered. See docs/protocol.md#agent-calls.
  */
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import type { Exchange } from '../../../http/exchange.js';
@@ -30,7 +29,7 @@ import { describeContainers } from './containers.js';
 import type { AgentSite } from './site.js';
 import { getAgent, getExecutors, getFrameworks, getOperations, getState, getTasks } from './snapshot.js';
 
-/** Their answers are streams. */
+/** Calls with a streaming response. */
 const STREAMING_CALLS: ReadonlySet<agent.Call_Type> = new Set<agent.Call_Type>([
   'ATTACH_CONTAINER_OUTPUT',
   'LAUNCH_NESTED_CONTAINER_SESSION',
@@ -38,7 +37,7 @@ const STREAMING_CALLS: ReadonlySet<agent.Call_Type> = new Set<agent.Call_Type>([
 
 export const NOT_RECOVERED = reject('unavailable', 'Agent has not finished recovery');
 
-/** A body that is a stream is not read as a call. */
+/** Creates the route. Streaming request bodies bypass call decoding and go to `attachInput`. */
 export function createAgentRoute(site: AgentSite): Route {
   const route = callRoute(createAgentApi(site));
   return {

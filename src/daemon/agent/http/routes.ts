@@ -24,7 +24,10 @@ const READ_ROUTES: Readonly<Record<string, readonly [access: Access, handler: Ag
   ],
 };
 
-/** By path: APIs of Mesos for programs that do not exist here yet. Without them the calls would come to `/api/v1` and seem wrong. */
+/**
+ * Error messages for unimplemented Mesos APIs, by path. Without these routes, their calls would reach `/api/v1` and be
+ * rejected as invalid.
+ */
 const MISSING_APIS: Readonly<Record<string, string>> = {
   '/api/v1/resource_provider': 'This agent does not support resource providers',
 };

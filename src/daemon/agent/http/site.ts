@@ -1,4 +1,4 @@
-/** What the agent's HTTP handlers need of the rest of the agent. One object, made in agent-shell.ts. */
+/** The dependencies of the agent's HTTP handlers, created in main.ts. */
 import type { Clock } from '../../../base/clock.js';
 import type { Exchange } from '../../../http/exchange.js';
 import type { Containerizer } from '../../../runtime/containerizer.js';
@@ -25,39 +25,39 @@ export interface AgentSite {
   readonly clock: Clock;
   readonly productVersion: string;
   readonly startedAtUnixMs: number;
-  /** HOST:PORT under which others reach this server. */
+  /** The advertised HOST:PORT of this server. */
   readonly endpoint: string;
-  /** undefined: the agent has not recovered yet. Only to be read synchronously. */
+  /** Returns the core's state, or undefined during recovery. It must be read synchronously. */
   findView(): AgentView | undefined;
-  /** Takes calls of executors and answers them; undefined: the agent has not recovered yet. */
+  /** Returns the receiver of executor calls, or undefined during recovery. */
   findExecutors(): { receive(received: ReceivedCall<executor.Call>): void } | undefined;
   readonly files: SandboxFiles;
-  /** What of them whoever sends an exchange may see. */
+  /** Returns a predicate for the files that the caller may read, or undefined if it may read all. */
   judgeFiles(exchange: Exchange, actions?: readonly Action[]): FileJudge | undefined;
   readonly verbosity: Verbosity;
-  /** Numbers and status of one container; undefined when it does not run. */
+  /** Statistics and status of a container. Both resolve to undefined if it is not running. */
   usage: Containerizer['usage'];
   status: Containerizer['status'];
   diagnose?: Containerizer['diagnose'];
   signal: Containerizer['signal'];
-  /** What a container used over its life; none: it is not known. */
+  /** Returns the container's usage history, which is empty for an unknown container. */
   findUsage(containerId: string): readonly UsagePoint[];
-  /** Of the files of one container; undefined when none are being fetched. */
+  /** Returns a container's fetch progress, or undefined if nothing is being fetched. */
   fetchProgress: Fetcher['progressOf'];
   readonly images: ContainerImages;
-  /** undefined: tasks have that of the machine. */
+  /** Undefined if tasks can use only the host network. */
   readonly networks?: AgentNetworks | undefined;
   readonly sessions: Sessions;
-  /** Those that clients launched by themselves. */
+  /** Containers launched through the agent API. */
   readonly containers: ClientContainers;
-  /** Of containers of tasks and executors. */
+  /** Exit statuses of task and executor containers. */
   readonly ends: Ends;
   readonly waits: Waits;
-  /** Host path of the sandbox of an executor, or of the one that a task has. */
+  /** Returns the host path of an executor's or task's sandbox. */
   sandboxPath(run: Pick<ExecutorView, 'frameworkId' | 'executorId' | 'container'>): string;
-  /** Everything of `/metrics/snapshot`. */
+  /** Returns the metrics of `/metrics/snapshot`. */
   metrics(): Iterable<Metric>;
-  /** What of `/metrics` is not about the process. */
+  /** Adds the agent's part of `/metrics`, without the generic process metrics. */
   expose(into: Exposition): Promise<void>;
 }
 

@@ -1,4 +1,4 @@
-/** The parts of GET_STATE, from what the core knows. See docs/protocol.md#agent-calls. */
+/** Builds the parts of GET_STATE from the core's view. See docs/protocol.md#agent-calls. */
 import type * as agent from '../../../wire/gen/agent.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { hideInExecutor } from '../../../wire/hide-secrets.js';
@@ -15,7 +15,7 @@ export function getState(view: AgentView): agent.Response_GetState {
   return { get_tasks: getTasks(view), get_executors: getExecutors(view), get_frameworks: getFrameworks(view) };
 }
 
-/** `resources` as configured; what was reserved and created since is in the totals of /state. */
+/** Reports the configured resources. Dynamic reservations and volumes appear in the totals of /state. */
 export function getAgent({ agentInfo, drain }: AgentView): agent.Response_GetAgent {
   if (drain === undefined) return { agent_info: agentInfo };
   return {
@@ -31,7 +31,7 @@ export function getOperations({ agentInfo, operations }: AgentView): agent.Respo
   return { operations: Array.from(operations.values(), (operation) => describeOperation(operation, agentInfo.id)) };
 }
 
-/** None is pending: whether it may run is the master's to say. */
+/** Lists tasks by stage. `pending_tasks` is always empty, because no task waits for authorization on the agent. */
 export function getTasks(view: AgentView): agent.Response_GetTasks {
   const queued: mesos.Task[] = [];
   const launched: mesos.Task[] = [];
@@ -60,7 +60,7 @@ function describeWithUpdate(view: AgentView, framework: FrameworkView, task: Tas
   return { ...describeTask(framework, task), status_update_state: update?.state, status_update_uuid: update?.uuid };
 }
 
-/** Of one that lives: the program of its executor does not have it yet. */
+/** Whether a live task has yet to be delivered to its custom executor. */
 export function isQueued({ executors }: FrameworkView, { delivery, executorId }: TaskView): boolean {
   return executors.get(executorId)?.program !== undefined && delivery !== 'sent';
 }
@@ -76,7 +76,7 @@ export function getExecutors(view: AgentView): agent.Response_GetExecutors {
   return { executors, completed_executors: completed };
 }
 
-/** One; none of a command task that is gone. */
+/** Returns the executor's info as a list of one, or an empty list for a command executor without its task. */
 export function describeExecutor({ info, tasks }: ExecutorView): readonly mesos.ExecutorInfo[] {
   return info === undefined ? Array.from(tasks.values(), commandExecutor) : [hideInExecutor(info)];
 }

@@ -1,4 +1,4 @@
-/** The images of an agent, as its flags say. */
+/** Creates the agent's image manager from its flags. */
 import { resolve as absolute, join } from 'node:path';
 import { MesoError } from '../../../base/error.js';
 import type { Logger } from '../../../base/system/logger.js';
@@ -12,7 +12,7 @@ import { isDocument } from '../../config/image-kinds.js';
 import { ContainerImages } from './container-images.js';
 import { EngineImages } from './engine-images.js';
 
-/** `standIn`: for tests. */
+/** `standIn` replaces the image store in tests. */
 export function createAgentImages(config: AgentConfig, logger: Logger, standIn?: Images): ContainerImages {
   const { dockerConfig, dockerStoreDir, imageCollection, workDir } = config;
   const images =
@@ -42,7 +42,7 @@ export function createAgentImages(config: AgentConfig, logger: Logger, standIn?:
   return new ContainerImages({ images, engineImages, containerizers, logger, watchIntervalMs: intervalMs });
 }
 
-/** Of `--docker-config`. */
+/** Returns the content of `--docker-config`, which is inline JSON or a path. */
 export async function readDockerConfig(given: string): Promise<string> {
   if (isDocument(given)) return given;
   try {

@@ -1,8 +1,7 @@
 /**
- * The images of an agent's containers: brings each before its container is made and gives it back after its end, whoever the container
- * belongs to.
+ * Provisions images before a container is created and releases them after its exit, for all kinds of containers.
  *
- * Invariant: an image that was provided is released when its container has ended, or never came to be.
+ * Invariant: every provisioned image is released when its container exits or fails to launch.
  */
 import { MesoError, messageOf } from '../../../base/error.js';
 import { isRejection } from '../../../base/rejection.js';
@@ -35,10 +34,10 @@ export interface ImageProgress extends PullProgress {
 export interface ContainerImagesOptions {
   readonly images: Images;
   readonly engineImages: Pick<EngineImages, 'declarationsOf' | 'provide'>;
-  /** Who may make new containers: nobody waits for an image that no container can have. */
+  /** The enabled containerizers. A launch that needs another one fails before pulling. */
   readonly containerizers: readonly string[];
   readonly logger: Logger;
-  /** Between two looks whether the disk has room. */
+  /** Interval between checks of free disk space. */
   readonly watchIntervalMs: number;
 }
 
@@ -46,7 +45,7 @@ interface Measured {
   readonly key: string;
   readonly name: string;
   readonly signal: AbortSignal;
-  /** Where the time goes that it took. */
+  /** Records the duration of the pull. */
   readonly pulls?: TimingWindow | undefined;
 }
 
@@ -56,11 +55,11 @@ export class ContainerImages {
   readonly #containerizers: readonly string[];
   readonly #logger: Logger;
   readonly #progress = new Map<string, ImageProgress>();
-  /** Of images that had to be brought first. */
+  /** Pull durations, excluding cache hits. */
   readonly #pulls = new TimingWindow('containerizer/mesos/provisioner/docker_store/image_pull');
   readonly #enginePulls = new TimingWindow('containerizer/docker/image_pull');
   #failed = 0;
-  /** Containers whose changes of their image could not be removed. */
+  /** Number of containers whose writable layer could not be removed. */
   #leftOver = 0;
   readonly #timer: NodeJS.Timeout;
 
@@ -73,7 +72,9 @@ export class ContainerImages {
     this.#timer.unref();
   }
 
-  /** Containers of an earlier agent process. Where that fails, images do, but the agent goes on. */
+  /**
+   * Recovers the images of an earlier process's containers. On failure, images are unusable but the agent continues.
+   */
   async recover(fates: ReadonlyMap<string, ContainerFate>): Promise<void> {
     const running = [...fates].filter(([, { state }]) => state === 'running').map(([containerId]) => containerId);
     await this.#images.recover(new Set(running)).catch((error: unknown) => {
@@ -82,8 +83,9 @@ export class ContainerImages {
   }
 
   /**
-   * What it is made of and what its volumes show; undefined: it sees the file system of the machine, or that of an image which a Docker engine has.
-   * `sandboxDir`: where credentials may lie that came with its files. Throws as `Images.provide` does, and LAUNCH_FAILED.
+   * Provisions a container's root image and image volumes. Returns undefined if it uses the host file system or runs in
+   * Docker Engine. `sandboxDir` is searched for fetched registry credentials. Throws LAUNCH_FAILED and the errors of
+   * `Images.provide`.
    */
   async provide(
     containerId: string,
@@ -128,7 +130,10 @@ export class ContainerImages {
     return root;
   }
 
-  /** For nobody yet. Asks the registry even if it is here. Throws as `Images.pull` does. */
+  /**
+   * Pulls an image without a container, contacting the registry even if it is cached. Throws the errors of
+   * `Images.pull`.
+   */
   pull(name: string, dockerConfig: Uint8Array | undefined, signal: AbortSignal): Promise<StoredImage> {
     return this.#measure({ key: randomUuid(), name, signal }, (onProgress) =>
       this.#images.pull({ name, dockerConfig: textOf(dockerConfig), cached: false, onProgress }, signal),
@@ -139,38 +144,38 @@ export class ContainerImages {
     return this.#images.list();
   }
 
-  /** Removes what no container uses but the named ones. Returns what went. */
+  /** Removes unused images except `excludedNames`, and returns the removed ones. */
   prune(excludedNames: readonly string[]): Promise<readonly StoredImage[]> {
     return this.#images.prune(excludedNames);
   }
 
-  /** Under way, each image once. */
+  /** Returns the pulls in progress, one per image. */
   pulls(): readonly ImageProgress[] {
     return [...new Map(Array.from(this.#progress.values(), (progress) => [progress.name, progress])).values()];
   }
 
-  /** What a container has; undefined: it sees the file system of the machine. */
+  /** Returns the container's image, or undefined if it uses the host file system. */
   find(containerId: string): ProvidedImage | undefined {
     return this.#images.find(containerId);
   }
 
-  /** Returns what the image declares that was provided for the container. */
+  /** Returns the declarations of the image that was provisioned for the container. */
   async declarationsOf(containerId: string, container: mesos.ContainerInfo | undefined): Promise<ImageDeclarations> {
     if (bringsOwnImage(container)) return this.#engineImages.declarationsOf(container?.docker?.image ?? '');
     return this.find(containerId)?.runtime.declarations ?? {};
   }
 
-  /** What those of its volumes show that are images, in their order. */
+  /** Returns the root file systems of the container's image volumes, in order. */
   findVolumes(containerId: string): readonly ContainerRoot[] {
     return this.#images.findVolumes(containerId).map(({ root }) => root);
   }
 
-  /** How far the image of a container is; undefined: none is being pulled for it. */
+  /** Returns the container's pull progress, or undefined if nothing is being pulled. */
   progressOf(containerId: string): ImageProgress | undefined {
     return this.#progress.get(containerId);
   }
 
-  /** Its container is no more, or never was. */
+  /** Releases the images of a container that exited or failed to launch. */
   release(containerId: string): void {
     this.#images.release(containerId).catch((error: unknown) => {
       this.#leftOver += 1;
@@ -181,7 +186,7 @@ export class ContainerImages {
     });
   }
 
-  /** Removes what nobody uses, if the disk has too little room. */
+  /** Removes unused images if disk space is low. */
   makeRoom(): void {
     this.#images.makeRoom().catch((error: unknown) => {
       this.#logger.warn({ reason: messageOf(error) }, 'images that nobody uses cannot be removed');
@@ -206,7 +211,7 @@ export class ContainerImages {
       if (isPulled) pulls.record(performance.now() - beganAtMs);
       return image;
     } catch (error) {
-      // Those of engines are not counted in Mesos.
+      // Mesos does not count failed Docker Engine pulls.
       if (!signal.aborted && pulls === this.#pulls) this.#failed += 1;
       throw explained(error);
     } finally {
@@ -214,7 +219,7 @@ export class ContainerImages {
     }
   }
 
-  /** For Prometheus, by who pulls. */
+  /** Returns the Prometheus histograms of pull durations, by containerizer. */
   pullTimes(): readonly (readonly [labels: { readonly containerizer: string }, times: Histogram])[] {
     return [
       [{ containerizer: 'mesos' }, this.#pulls.histogram],
@@ -230,13 +235,13 @@ export class ContainerImages {
   }
 }
 
-/** With what to do about it in its words: those are all that leaves the agent. */
+/** Appends an error's suggestions to its message, because only the message leaves the agent. */
 function explained(error: unknown): unknown {
   if (!(error instanceof MesoError) || error.suggestions.length === 0) return error;
   return new MesoError(error.code, `${error.message}. Try: ${error.suggestions.join(', or ')}`, { cause: error });
 }
 
-/** A file as somebody saved it. What is no text is no Docker configuration either, which the pull tells. */
+/** Decodes a Docker configuration. Invalid text becomes an empty string, which the pull rejects. */
 function textOf(data: Uint8Array | undefined): string | undefined {
   const text = data === undefined ? undefined : decodeText(data);
   return isRejection(text) ? '' : text;

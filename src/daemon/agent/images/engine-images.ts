@@ -1,4 +1,7 @@
-/** Images for containers of a Docker engine, with the credentials of whoever asks for them: files of the task first, as in Mesos, then the agent's. */
+/**
+ * Pulls images for Docker Engine containers. As in Mesos, credentials among the task's files take precedence over the
+ * agent's.
+ */
 import type { Engine } from '../../../runtime/docker/engine/engine.js';
 import { type EngineImageWish, provideEngineImage } from '../../../runtime/docker/engine-images.js';
 import { readDeclarations } from '../../../runtime/provision/image-config.js';
@@ -8,7 +11,7 @@ import { readFetchedConfigs } from './fetched-logins.js';
 
 export interface EngineImagesOptions {
   readonly engine: Pick<Engine, 'findImage' | 'pull'>;
-  /** With credentials for registries; undefined: there is none. */
+  /** Returns the agent's Docker configuration with registry credentials, if any. */
   readAgentConfig(): Promise<string | undefined>;
   /** Whether the credential helpers that this configuration names are run. */
   readonly runsHelpers?: boolean | undefined;
@@ -25,7 +28,10 @@ export class EngineImages {
     return readDeclarations((await this.#options.engine.findImage(image))?.Config);
   }
 
-  /** `sandboxDir`: with the files that the task has asked for; undefined: it has none. Throws as `provideEngineImage` does. */
+  /**
+   * Makes the container's image available. `sandboxDir` has the task's fetched files, if any. Throws the errors of
+   * `provideEngineImage`.
+   */
   async provide(
     container: mesos.ContainerInfo,
     { onProgress, sandboxDir }: Pick<EngineImageWish, 'onProgress'> & { readonly sandboxDir?: string | undefined },

@@ -1,4 +1,4 @@
-/** What an image says of the programs in it, joined with what a task asks for. Pure. See docs/protocol.md#images. */
+/** Combines an image's ENTRYPOINT and CMD with a task's command. See docs/protocol.md#images. */
 import { MesoError } from '../../../base/error.js';
 import type { ContainerSpec } from '../../../runtime/containerizer.js';
 import { bringsOwnImage } from '../../../runtime/containerizer-names.js';
@@ -6,7 +6,7 @@ import type { ImageRuntime } from '../../../runtime/provision/images.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { imageOfContainer } from '../../../wire/system-container.js';
 
-/** Whether any has to be there before a container is made: what it is in, and what its volumes show. */
+/** Whether the container needs a root image or an image volume. */
 export function needsImages(container: mesos.ContainerInfo | undefined): boolean {
   if (bringsOwnImage(container)) return true;
   const images = [imageOfContainer(container), ...(container?.volumes ?? []).map(({ image }) => image)];
@@ -14,8 +14,8 @@ export function needsImages(container: mesos.ContainerInfo | undefined): boolean
 }
 
 /**
- * Of a command that is no shell's and names no program. The image's entry point takes the arguments of the command in place of its own; without
- * an entry point they are given to the first word of what the image runs by default. Throws LAUNCH_FAILED.
+ * Returns the argv of a non-shell command without an executable, by the Mesos rule. Given arguments follow ENTRYPOINT,
+ * or the first word of CMD if there is no ENTRYPOINT. Throws LAUNCH_FAILED.
  */
 export function programOfImage(
   given: readonly string[],

@@ -1,10 +1,10 @@
-/** What clients ask to be removed, by either API. */
+/** Image pruning, shared by the operator and extension APIs. */
 import { MesoError } from '../../../base/error.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
 import type { StoredImage } from '../../../runtime/provision/images.js';
 import type { ContainerImages } from './container-images.js';
 
-/** Returns what went, or why a name is none. */
+/** Returns the removed images, or a rejection if an excluded name is invalid. */
 export async function pruneImages(
   images: Pick<ContainerImages, 'prune'>,
   excludedNames: readonly string[],

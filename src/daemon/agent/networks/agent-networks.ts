@@ -1,4 +1,4 @@
-/** The networks that tasks can ask this agent for by name: those of plugins, as its flags say, and the bridge that it makes itself. */
+/** The named networks that tasks can request: configured CNI networks and the built-in bridge. */
 import { existsSync } from 'node:fs';
 import { resolve as absolute, join } from 'node:path';
 import type { Logger } from '../../../base/system/logger.js';
@@ -11,21 +11,21 @@ import type { AgentConfig } from '../../config/agent-config.js';
 import { checkpointDirectory } from '../checkpoint/location.js';
 
 export interface KnownNetwork {
-  /** undefined: its file does not say. */
+  /** Undefined if the configuration file has no name. */
   readonly name: string | undefined;
   readonly kind: 'bridge' | 'CNI';
-  /** Why no task can have it. */
+  /** Why the network is unusable. */
   readonly problem?: string | undefined;
 }
 
 export interface AgentNetworks extends Networks {
-  /** Also those that no task can have. */
+  /** Lists all networks, including unusable ones. */
   describe(): Promise<readonly KnownNetwork[]>;
 }
 
 type Settings = Pick<AgentConfig, 'networkBridgeSubnet' | 'networkCniConfigDir' | 'networkCniPluginsDirs' | 'workDir'>;
 
-/** undefined: only root can give containers networks. Throws BAD_INPUT. */
+/** Returns undefined unless the agent runs as root, which container networking requires. Throws BAD_INPUT. */
 export function createAgentNetworks(settings: Settings, logger: Logger): AgentNetworks | undefined {
   if (process.geteuid?.() !== 0) return undefined;
   const { networkBridgeSubnet, networkCniConfigDir: given, workDir } = settings;
@@ -37,15 +37,18 @@ export function createAgentNetworks(settings: Settings, logger: Logger): AgentNe
   });
   const bridge = bridgeNetwork({
     subnet: networkBridgeSubnet,
-    // It has to outlive a boot, and tasks do not see it.
+    // The state must survive a reboot and be hidden from tasks.
     stateDir: join(checkpointDirectory(absolute(workDir)), 'bridge'),
     logger,
   });
-  // Nobody is told that a usual place is missing; it may come while the agent runs.
+  // A missing default directory is not reported. It may appear while the agent runs.
   return joinNetworks(ofPlugins, bridge, () => given !== undefined || existsSync(configDir));
 }
 
-/** A network of plugins that is called like the bridge takes its place. `hasPlugins`: whether there are any, now. */
+/**
+ * Combines the CNI networks with the bridge, which a CNI network of the same name overrides. `hasPlugins` returns
+ * whether CNI is currently configured.
+ */
 export function joinNetworks(ofPlugins: CniNetworks, bridge: Network, hasPlugins: () => boolean): AgentNetworks {
   const names = async (): Promise<readonly string[]> => (hasPlugins() ? ofPlugins.names() : []);
   return {

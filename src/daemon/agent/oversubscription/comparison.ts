@@ -1,4 +1,4 @@
-/** What the machine and its containers did between two looks at them. Each who looks keeps a comparison of its own. */
+/** Computes host and container usage rates between consecutive samples. Each consumer needs its own instance. */
 import { setImmediate } from 'node:timers/promises';
 import type { Clock } from '../../../base/clock.js';
 import type { ContainerReading, Gauges, MachineReading } from './gauges.js';
@@ -12,13 +12,13 @@ export interface ComparisonOptions {
 
 export interface MachineUse {
   readonly now: MachineReading;
-  /** Cores that were at work; undefined: this is the first look. */
+  /** Average number of busy cores. Undefined for the first sample. */
   readonly cpus?: number | undefined;
-  /** Part of the time in which somebody waited for memory. */
+  /** Fraction of the time in which some process was stalled on memory. */
   readonly memWaited: number;
 }
 
-/** Others have their turn after so many. */
+/** Number of executors sampled before yielding to the event loop. */
 const AT_ONCE = 16;
 
 interface Look<T> {
@@ -45,7 +45,10 @@ export class Comparison {
     };
   }
 
-  /** Those that were there at the last look as well. Containers that are not looked at are forgotten. */
+  /**
+   * Returns the usage of executors that were also in the previous sample. Containers that are not sampled lose their
+   * baseline.
+   */
   async lookAt(tenants: readonly Tenant[]): Promise<readonly Fare[]> {
     const before = this.#containers;
     this.#containers = new Map();
@@ -73,7 +76,7 @@ export class Comparison {
     }
     if (parts.length === 0) return undefined;
     const sum = (of: (part: (typeof parts)[number]) => number) => parts.reduce((total, part) => total + of(part), 0);
-    // Where nobody counts memory it is taken to use what it was lent.
+    // Without memory accounting, assume that the executor uses all its revocable memory.
     const memMb = parts.some((part) => part.memMb === undefined) ? tenant.lent.memMb : sum((part) => part.memMb ?? 0);
     return {
       tenant,

@@ -1,21 +1,21 @@
-/** Who has to give back what it was lent, and why. By the names of --qos-controller. */
+/** The QoS controllers of --qos-controller, which choose revocable executors to preempt. */
 import type { AgentView } from '../core/model/view.js';
 import { Comparison, type ComparisonOptions } from './comparison.js';
 import { findHeldBack, findMemoryShortage, whoGives } from './shortage.js';
 import { borrowersOf, type Tenant, tenantsOf } from './tenants.js';
 
-/** A task that is held back at one look may just have begun. */
+/** Consecutive samples of CPU starvation before a preemption. A single one may be a task that has just started. */
 const HELD_BACK_LOOKS = 3;
-/** Below this part of its cores at work nobody waits for one. */
+/** CPU utilization below which tasks are assumed not to be starved. */
 const BUSY = 0.9;
 
 export interface Correction {
   readonly givers: readonly Tenant[];
-  /** For people, with the numbers. */
+  /** A human-readable reason, with the measurements. */
   readonly why: string;
 }
 
-/** undefined: nobody. */
+/** Resolves to the executors to preempt (`givers`), or undefined if there are none. */
 export type Controller = (view: AgentView) => Promise<Correction | undefined>;
 
 export interface LoadThresholds {
@@ -23,7 +23,7 @@ export interface LoadThresholds {
   readonly load15Min?: number | undefined;
 }
 
-/** Everybody, once the load of the machine is above one of the thresholds. */
+/** Preempts all revocable executors when a load average exceeds its threshold. */
 export function loadController({ gauges }: ComparisonOptions, thresholds: LoadThresholds): Controller {
   return async (view) => {
     const givers = borrowersOf(view);
@@ -38,7 +38,7 @@ export function loadController({ gauges }: ComparisonOptions, thresholds: LoadTh
   };
 }
 
-/** One after the other, as long as others lack memory, or cores that they were promised. */
+/** Preempts one executor at a time while memory is low or non-revocable tasks get less CPU than allocated. */
 export function pressureController(options: ComparisonOptions): Controller {
   const comparison = new Comparison(options);
   let heldBack = 0;

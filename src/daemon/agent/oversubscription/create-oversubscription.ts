@@ -1,4 +1,4 @@
-/** What --resource-estimator and --qos-controller ask for, with what it needs of the machine. */
+/** Creates the components selected by --resource-estimator and --qos-controller. */
 import { existsSync } from 'node:fs';
 import { MesoError } from '../../../base/error.js';
 import { systemClock } from '../../../base/system/clock.js';
@@ -30,7 +30,7 @@ export interface Surroundings {
   post(event: AgentEvent): void;
 }
 
-/** Throws ISOLATION_MISSING where the kernel does not tell what is asked of it. */
+/** Throws ISOLATION_MISSING if the flags need pressure stall information and the kernel lacks it. */
 export async function openGauges({ qosController, resourceEstimator }: Config, proc = '/proc'): Promise<Gauges> {
   const flag = resourceEstimator === 'pressure' ? '--resource-estimator' : '--qos-controller';
   const needsPressure = resourceEstimator === 'pressure' || qosController === 'pressure';

@@ -1,6 +1,6 @@
 /**
- * How a task ended, as its scheduler is told. Pure: from how its container ended and why it was being killed to state,
- * source, reason and message. See docs/protocol.md#how-tasks-end.
+ * Derives a task's terminal state, source, reason and message from its container's exit and kill intent. See
+ * docs/protocol.md#how-tasks-end.
  */
 import type { ContainerTermination } from '../../../../runtime/containerizer.js';
 import type { LabelledCause } from '../../../../wire/failure-cause.js';
@@ -37,7 +37,10 @@ export function expiredGraceSeconds(
   return wasInTime ? undefined : Math.round(kill.deadlineAtMs - kill.startedAtMs) / 1000;
 }
 
-/** A container that ran and ended. A limit that was hit comes first, even when the task was being killed as well. */
+/**
+ * Returns the outcome of a task whose container ran and exited. An exceeded resource limit takes precedence over a
+ * pending kill.
+ */
 export function outcomeOfTermination(
   termination: Pick<ContainerTermination, 'waitStatus' | 'limitation' | 'cause'>,
   kill: KillIntent | undefined,
@@ -65,8 +68,8 @@ export function outcomeOfTermination(
 }
 
 /**
- * The same for a task of a group, in the words of the built-in executor of Mesos: what ended it is added to how its process ended, and why
- * it was killed if it was not its scheduler.
+ * Returns the outcome of a group task, worded like the default executor of Mesos: the exit status, followed by the
+ * cause unless the scheduler killed the task.
  */
 export function outcomeOfMember(
   termination: Pick<ContainerTermination, 'waitStatus' | 'limitation' | 'cause'>,
@@ -101,7 +104,7 @@ function outcomeOfLimitation(limitation: NonNullable<ContainerTermination['limit
   };
 }
 
-/** What its tasks had not said themselves when the program of an executor ended. */
+/** Returns the outcome of tasks that were not yet terminal when their custom executor exited. */
 export function outcomeOfExecutorEnd(
   { cause, limitation, waitStatus }: Pick<ContainerTermination, 'waitStatus' | 'limitation' | 'cause'>,
   kill: KillIntent | undefined,
@@ -126,7 +129,10 @@ const VERDICTS: Partial<Record<KillIntent['cause'], mesos.TaskStatus_Reason>> = 
   PREEMPTED: 'REASON_CONTAINER_PREEMPTED',
 };
 
-/** The agent itself gave the executor up; undefined: it did not. Tasks of one that never spoke have failed, others may have done anything. */
+/**
+ * Returns the task outcome if the agent itself destroyed the executor, and otherwise undefined. Tasks of an executor
+ * that never registered have failed; others are gone or lost, because their result is unknown.
+ */
 export function outcomeOfVerdict(kill: KillIntent | undefined, partitionAware: boolean): Outcome | undefined {
   const reason = kill === undefined ? undefined : VERDICTS[kill.cause];
   if (reason === undefined) return undefined;
@@ -135,7 +141,9 @@ export function outcomeOfVerdict(kill: KillIntent | undefined, partitionAware: b
   return { state, source: 'SOURCE_AGENT', reason, message: kill?.message };
 }
 
-/** Of a task that ran on what it was lent and had to give it back; undefined: it did not, or was done by then. */
+/**
+ * Returns the outcome of a preempted revocable task, or undefined if it was not preempted, succeeded or hit a limit.
+ */
 export function outcomeOfPreemption(
   { limitation, waitStatus }: Pick<ContainerTermination, 'waitStatus' | 'limitation'>,
   kill: KillIntent | undefined,
@@ -146,8 +154,8 @@ export function outcomeOfPreemption(
 }
 
 /**
- * Proof that the task's first instruction never ran: its supervisor recorded an end and no beginning. Happens when the
- * agent dies between taking a launch down and letting it go.
+ * Whether the command provably never started: the supervisor recorded an exit but no start. This happens if the agent
+ * dies between checkpointing a launch and releasing it.
  */
 export function neverBegan(
   termination: Pick<ContainerTermination, 'waitStatus' | 'startedAtMs' | 'finishedAtMs' | 'limitation'>,
@@ -158,7 +166,7 @@ export function neverBegan(
   );
 }
 
-/** A container whose first instruction never ran. */
+/** Returns the outcome of a task whose command never started. */
 export function outcomeOfFailedLaunch(message: string, kill: KillIntent | undefined): Outcome {
   if (kill === undefined)
     return {
@@ -193,8 +201,8 @@ export function outcomeOfUnknownUser(message: string, partitionAware: boolean): 
 }
 
 /**
- * A container that may have run and left no trace: the machine was booted since, or its record is gone. Of a task that
- * was being killed the end is known all the same: however its process ended, it counts as killed.
+ * Returns the outcome of a task whose container has no exit record, because the host rebooted or the record was lost. A
+ * task that was being killed is reported as killed.
  */
 export function outcomeOfLostContainer(kill: KillIntent | undefined, rebooted: boolean): Outcome {
   const cause = rebooted ? 'the machine was booted while the task ran' : 'its container left no trace on the machine';
@@ -206,7 +214,7 @@ export function outcomeOfLostContainer(kill: KillIntent | undefined, rebooted: b
   return { state: 'TASK_KILLED', source: 'SOURCE_AGENT', reason: 'REASON_EXECUTOR_TERMINATED', message };
 }
 
-/** What a task that never ran here is called: partition-aware schedulers know more words. */
+/** Returns the state of a task that never ran. Only partition-aware schedulers understand TASK_DROPPED. */
 export function droppedState(partitionAware: boolean): 'TASK_DROPPED' | 'TASK_LOST' {
   return partitionAware ? 'TASK_DROPPED' : 'TASK_LOST';
 }

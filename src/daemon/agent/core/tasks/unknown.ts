@@ -1,4 +1,4 @@
-/** Answers about tasks that have no record here. */
+/** Sends status updates for tasks that the agent does not know. */
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { TaskContext } from './context.js';
 import { droppedState } from './ending.js';
@@ -14,7 +14,7 @@ export interface UnknownTask {
 
 export function answerUnknownTask(context: TaskContext, unknown: UnknownTask): void {
   const { frameworkId, taskId, reason, message } = unknown;
-  // Asked again before the first answer was acknowledged: that one is still being sent.
+  // An earlier update for this id is unacknowledged and still being retried.
   if (context.streams.has(frameworkId, taskId)) return;
   const status = bareStatus(context, taskId, {
     state: droppedState(unknown.partitionAware),

@@ -1,4 +1,4 @@
-/** What a raw wait(2) status says, in the words of Mesos (docs/protocol.md#how-tasks-end; signal texts as in glibc). */
+/** Formats raw wait(2) statuses as Mesos does, with glibc's signal descriptions. See docs/protocol.md#how-tasks-end. */
 
 const SIGNAL_TEXTS: readonly string[] = [
   'Unknown signal 0',
@@ -36,12 +36,12 @@ const SIGNAL_TEXTS: readonly string[] = [
 ];
 const FIRST_REAL_TIME_SIGNAL = 34;
 
-/** Whether the process ended by itself with code 0. */
+/** Whether the process exited with code 0. */
 export function isSuccess(waitStatus: number): boolean {
   return waitStatus === 0;
 }
 
-/** "exited with status 3", "terminated with signal Killed", with " (core dumped)" where it was. */
+/** Returns text such as "exited with status 3" or "terminated with signal Aborted (core dumped)". */
 export function describeWaitStatus(waitStatus: number): string {
   const signal = waitStatus & 0x7f;
   if (signal === 0) return `exited with status ${(waitStatus >> 8) & 0xff}`;

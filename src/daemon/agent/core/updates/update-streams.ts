@@ -1,10 +1,10 @@
 /**
- * The streams of status updates, one per task: each update is kept until the scheduler has acknowledged it, only the
- * oldest of a stream is under way, and it is sent again with growing pauses. Nothing is sent unless the agent is
- * registered and stays in the cluster; on (re-)registration the heads of all streams leave at once. See docs/protocol.md#status-updates.
+ * The status update streams, one per task. Only a stream's oldest update is in flight, and it is retried with
+ * exponential backoff until the scheduler acknowledges it. Nothing is sent while the agent is unregistered or shutting
+ * down. Registration resends the head of every stream. See docs/protocol.md#status-updates.
  *
- * Invariants: an update leaves after it is durable; a stream's updates leave in the order they were added; a stream
- * ends with the acknowledgement of a terminal update or when its framework goes, that of an unknown task also with its last update.
+ * Invariants: an update is durable before it is sent; updates are sent in order; a stream closes when its terminal
+ * update is acknowledged or its framework is removed. The stream of an unknown task also closes when it is empty.
  */
 import { sameBytes } from '../../../../base/same-bytes.js';
 import type { TimerHandle } from '../../../../base/timers.js';
@@ -22,7 +22,7 @@ interface PendingUpdate {
 interface Stream {
   readonly frameworkId: string;
   readonly taskId: string;
-  /** False for answers about tasks this agent does not know: after a restart the master asks again. */
+  /** False for unknown tasks, which the master reconciles again after a restart. */
   readonly durable: boolean;
   readonly pending: PendingUpdate[];
   nextPosition: number;
@@ -31,7 +31,7 @@ interface Stream {
   intervalMs: number;
 }
 
-/** What an acknowledgement did. `finished`: it was the terminal update's, the task is over. */
+/** The result of an acknowledgement. `finished` means that the terminal update was acknowledged. */
 export type AckOutcome = 'ignored' | 'advanced' | 'finished';
 
 export interface NewUpdate {
@@ -86,7 +86,7 @@ export class UpdateStreams {
     if (stream.pending.length === 1) this.#sendHead(stream);
   }
 
-  /** Puts back what an earlier process had not got rid of; in order of position, before the agent is registered. */
+  /** Restores a checkpointed update. Must be called in position order, before registration. */
   restore(update: checkpoint.PendingUpdate, latestState: mesos.TaskState): void {
     const stream = this.#open(update.framework_id.value, update.status.task_id.value, true);
     const position = Number(update.position);
@@ -108,12 +108,12 @@ export class UpdateStreams {
       this.#context.out.persist({ kind: 'remove-update', frameworkId, taskId, position: head.position }, 'process');
     stream.intervalMs = UPDATE_RETRY_MIN_MS;
     this.#sendHead(stream);
-    // No task of this agent will ever end it.
+    // The stream of an unknown task may never get a terminal update.
     if (!stream.durable && stream.pending.length === 0) this.close(frameworkId, taskId);
     return 'advanced';
   }
 
-  /** Sends the heads again at once and starts their pauses anew: of all streams, or of one framework's. */
+  /** Resends the head of each stream and resets its backoff, optionally for one framework only. */
   resume(frameworkId?: string): void {
     for (const stream of this.#streams.values()) {
       if (frameworkId !== undefined && stream.frameworkId !== frameworkId) continue;
@@ -133,7 +133,7 @@ export class UpdateStreams {
     this.#sendHead(stream);
   }
 
-  /** Forgets a stream in memory; its rows go with the task's. */
+  /** Removes a stream from memory. Its rows are deleted with the task's row. */
   close(frameworkId: string, taskId: string): void {
     const key = keyOf(frameworkId, taskId);
     this.#context.timers.cancel(this.#streams.get(key)?.retryTimer);

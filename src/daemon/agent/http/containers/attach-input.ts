@@ -1,6 +1,6 @@
 /**
- * ATTACH_CONTAINER_INPUT: the one call whose body is a stream, of calls that name the container first and then carry its input. The end of
- * the body leaves the program's input open, for whoever attaches next. See docs/protocol.md#agent-calls.
+ * Handles ATTACH_CONTAINER_INPUT, the only call with a streaming body. The first record names the container and later
+ * ones carry input. When the body ends, stdin stays open for the next client. See docs/protocol.md#agent-calls.
  */
 import { present } from '../../../../base/assert.js';
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
@@ -23,13 +23,13 @@ type Refusal = Rejection | Failure;
 type AttachSite = Pick<AgentSite, 'findView' | 'sessions'>;
 
 interface InputOptions {
-  /** Why whoever sends it may not type there. */
+  /** Returns a rejection if the caller may not attach to the container's input. */
   refuse(id: mesos.ContainerID): Rejection | undefined;
-  /** The program has, and wants no more. */
+  /** Called when the container's process has exited. */
   onEnded(): void;
 }
 
-/** What a client sends at once; those known send less than 64 KiB. */
+/** Maximum size of one record. Known clients send less than 64 KiB. */
 const MAX_RECORD_BYTES = 4 * 1024 * 1024;
 const TYPE = 'ATTACH_CONTAINER_INPUT';
 
@@ -52,7 +52,7 @@ export async function attachInput(site: AttachSite, exchange: Exchange, format: 
   const outcome = await exchange.streamBody(take, stop.signal);
   input.release();
   if (outcome === 'ended') refusal ??= input.findLack();
-  // Also to somebody who is gone: the audit log hears of it as well.
+  // Respond even if the client has disconnected, so that the audit log records the result.
   if (refusal === undefined) exchange.send({ status: 200 });
   else refuse(exchange, refusal);
 }
@@ -72,14 +72,14 @@ class InputStream {
     this.#options = options;
   }
 
-  /** What is missing should the stream end now. */
+  /** Returns an error if the stream is incomplete at this point. */
   findLack(): Refusal | undefined {
     if (this.#decoder.pendingBytes > 0) return reject('malformed', 'The stream ended within a record');
     if (this.#keyboard === undefined) return reject('malformed', 'The stream ended before it named a container');
     return undefined;
   }
 
-  /** Settles when the program has taken it; returns what is wrong with it. */
+  /** Processes a chunk. Resolves once the process has accepted the input, or to an error. */
   async take(chunk: Buffer): Promise<Refusal | undefined> {
     const records = this.#decoder.push(chunk);
     if (isRejection(records)) return records;

@@ -1,4 +1,6 @@
-/** Calls about one container that a client launched, or wants to use. See docs/protocol.md#agent-calls. */
+/**
+ * Handles the calls that launch, attach to, wait for, kill and remove a container. See docs/protocol.md#agent-calls.
+ */
 import { messageOf } from '../../../../base/error.js';
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
 import type { Exchange } from '../../../../http/exchange.js';
@@ -19,7 +21,7 @@ const SIGKILL = 9;
 
 type ContainerAnswer = Promise<Answer<agent.Response>>;
 
-/** What such a call is carried out with. */
+/** The context of a container call handler. */
 export interface ContainerSite {
   readonly site: AgentSite;
   readonly view: AgentView;
@@ -27,7 +29,7 @@ export interface ContainerSite {
 
 type Handler = (at: ContainerSite, received: ReceivedCall<agent.Call>) => ContainerAnswer;
 
-/** By the call's type; those not listed are not about containers, or not supported. */
+/** Handlers by call type. Other calls are unsupported or do not concern containers. */
 export const CONTAINER_CALLS: Readonly<Partial<Record<agent.Call_Type, Handler>>> = {
   LAUNCH_CONTAINER: (at, { call, exchange }) => launch(at, exchange, call.launch_container),
   LAUNCH_NESTED_CONTAINER: (at, { call, exchange }) => launch(at, exchange, call.launch_nested_container),
@@ -51,7 +53,7 @@ function unknownContainer(id: mesos.ContainerID | undefined): Rejection {
   return reject('not-found', `Container ${id === undefined ? '' : `${formatContainerId(id)} `}cannot be found`);
 }
 
-/** Answered once its program runs. */
+/** Launches a container and responds once its command is running. */
 async function launch(
   { site, view }: ContainerSite,
   exchange: Exchange,
@@ -69,7 +71,7 @@ async function launch(
   return undefined;
 }
 
-/** Sessions have ids of the same kind. */
+/** Launches the container unless a session uses its id. Both share one id space. */
 async function launchOne({ containers, sessions }: AgentSite, request: agent.Call_LaunchContainer) {
   if (sessions.isTaken(request.container_id)) return 'taken';
   return containers.launch(request).catch((error: unknown) => new Failure(messageOf(error)));
@@ -175,7 +177,10 @@ async function remove(
   return undefined;
 }
 
-/** As in Mesos, one that is forgotten counts as removed: who runs checks begins no other before it has removed the last. */
+/**
+ * Returns an error if an unknown container's root is not running. Otherwise its removal succeeds, as in Mesos, because
+ * check runners start no new check until the previous container is removed.
+ */
 function findLostRoot({ site, view }: ContainerSite, id: mesos.ContainerID): string | undefined {
   return findContainer(site, view, outermost(id))?.isOver === false ? undefined : 'Unknown root container';
 }

@@ -1,4 +1,4 @@
-/** Requests that are right and do not work: 500 with the reason, as in Mesos, where rejections have other codes. */
+/** Failures of valid requests. As in Mesos they return 500 with the reason, unlike rejections. */
 import { isRejection, type Rejection } from '../../../../base/rejection.js';
 import { type Exchange, TEXT_PLAIN } from '../../../../http/exchange.js';
 
@@ -6,7 +6,7 @@ export class Failure {
   constructor(readonly message: string) {}
 }
 
-/** What Mesos says, and clients know, of a container that nobody can attach to. */
+/** The Mesos error, which clients recognize, for a container that cannot be attached to. */
 export const NO_STREAMS = new Failure('I/O switchboard server was disabled for this container');
 
 export function refuse(exchange: Exchange, refusal: Rejection | Failure): void {

@@ -1,6 +1,6 @@
 /**
- * The containers that a client may wait for, signal and remove, whoever launched them: sessions, those of clients, and those of tasks and
- * executors. See docs/protocol.md#agent-calls.
+ * Gives the wait, kill and remove calls one interface to sessions, client containers, and task and executor containers.
+ * See docs/protocol.md#agent-calls.
  */
 import { removeTree } from '../../../../runtime/sandbox/remove-tree.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
@@ -15,12 +15,15 @@ import type { AgentSite } from '../site.js';
 
 export interface FoundContainer {
   readonly isOver: boolean;
-  /** undefined: it never ran. */
+  /** Resolves on exit, or to undefined if the container never ran. */
   readonly ended: Promise<ContainerEnd | undefined>;
   signal(signalNumber: number): Promise<void>;
-  /** Somebody knows how it ended. */
+  /** Called after a client has received the exit status. */
   onTold(): void;
-  /** Forgets how it ended, and its sandbox. undefined: that is not done by a call. Throws what the system says. */
+  /**
+   * Deletes the exit status and the sandbox. Undefined if the API cannot remove this container. Throws file system
+   * errors.
+   */
   readonly remove: (() => void | Promise<void>) | undefined;
 }
 
@@ -41,7 +44,10 @@ function findSession(sessions: Sessions, id: mesos.ContainerID): FoundContainer 
   );
 }
 
-/** As in Mesos, one without a parent is removed by nobody: its end is told once, and its sandbox collected like those of tasks. */
+/**
+ * Finds a client container. As in Mesos, a standalone one cannot be removed: its exit is reported once, and its sandbox
+ * is garbage collected.
+ */
 function findOfClient(containers: ClientContainers, id: mesos.ContainerID): FoundContainer | undefined {
   const container = containers.find(id);
   return (
@@ -68,7 +74,7 @@ function findOfTask(site: AgentSite, view: AgentView, id: mesos.ContainerID): Fo
   return undefined;
 }
 
-/** The end of a task in a group can be asked for as long as there is the container around it, as in Mesos. */
+/** Finds a group task's container. Its exit status stays available while the parent exists, as in Mesos. */
 function findMember(site: AgentSite, tasks: readonly TaskView[], id: mesos.ContainerID): FoundContainer | undefined {
   const name = formatContainerId(id);
   const task = tasks.find(({ container }) => formatContainerId(containerIdOf(container)) === name);

@@ -1,4 +1,4 @@
-/** What a program writes as the stream of ProcessIO records that one client reads. See docs/protocol.md#agent-calls. */
+/** Streams a process's output to one client as ProcessIO records. See docs/protocol.md#agent-calls. */
 import type { Exchange } from '../../../../http/exchange.js';
 import type { StreamLimits, StreamWriter } from '../../../../http/stream-writer.js';
 import { type Deferred, deferred } from '../../../../runtime/deferred.js';
@@ -12,8 +12,8 @@ const HEARTBEAT_INTERVAL_MS = 30_000;
 const DAY_MS = 24 * 60 * 60 * 1000;
 
 /**
- * A slow client holds the program up and fills no memory, so nothing speaks against waiting for it: somebody reads the output in a pager.
- * Of one that is gone the connection tells.
+ * The timeouts are long because a slow client, such as a pager, applies backpressure instead of using memory. A dead
+ * client is detected through its connection.
  */
 const LIMITS: StreamLimits = {
   backlogBytes: 256 * 1024,
@@ -26,10 +26,10 @@ export class ProcessIoStream implements Spectator {
   readonly #media: ResponseMedia;
   readonly #heartbeat: NodeJS.Timeout;
   readonly #writer: StreamWriter | undefined;
-  /** While the client is behind. */
+  /** Set while the client's backlog is high. Resolves when it drains. */
   #behind: Deferred<void> | undefined;
 
-  /** Answers the exchange. `onClosed`: the client is gone, or has everything. */
+  /** Opens the response stream. `onClosed` is called when the client disconnects or has received everything. */
   constructor(exchange: Exchange, media: ResponseMedia, onClosed: () => void) {
     this.#media = media;
     this.#heartbeat = setInterval(() => this.#beat(), HEARTBEAT_INTERVAL_MS);

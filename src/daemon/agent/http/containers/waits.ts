@@ -1,20 +1,23 @@
-/** The clients that wait for ends of containers: a bounded number of them, and none that has left. */
+/** Tracks the clients that wait for container exits. It limits their number and drops those that disconnect. */
 import { type Rejection, reject } from '../../../../base/rejection.js';
 import type { Exchange } from '../../../../http/exchange.js';
 import type { ContainerEnd } from '../../containers/container-end.js';
 
 const MAX_WAITS = 4_096;
 
-/** undefined: it never ran. */
+/** Resolves on exit, or to undefined if the container never ran. */
 type Ended = Promise<ContainerEnd | undefined>;
 type Listener = (end: ContainerEnd | undefined) => void;
 
 export class Waits {
-  /** A promise keeps all that is chained to it until it settles, which may take a year here: each has one link. */
+  /**
+   * Removable listeners per exit promise. A promise retains its callbacks until it settles, which may take a year, so
+   * each gets only one.
+   */
   readonly #listeners = new Map<Ended, Set<Listener>>();
   #count = 0;
 
-  /** Never settles when the client has left. */
+  /** Waits for the exit. Never settles if the client disconnects. */
   until(
     exchange: Pick<Exchange, 'isClosed' | 'onAbandoned'>,
     ended: Ended,
