@@ -1,4 +1,7 @@
-/** What an agent lends: always the same, or what its tasks have left unused for a while. By the names of --resource-estimator. */
+/**
+ * The estimators of --resource-estimator: a fixed amount of revocable resources, or the amount that tasks have left
+ * idle.
+ */
 import { isRejection } from '../../../base/rejection.js';
 import { Resources } from '../../../offers/resources/resources.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
@@ -8,16 +11,16 @@ import { findMemoryShortage } from './shortage.js';
 import { amountsOf, sumOf, tenantsOf } from './tenants.js';
 import { NOTHING, Unused, unusedOf } from './unused.js';
 
-/** All that is to be on loan at this moment, with what tasks already have of it; revocable. */
+/** Resolves to the current total of revocable resources, including those already in use. */
 export type Estimator = (view: AgentView) => Promise<Resources>;
 
-/** `text`: as of --oversubscribed-resources, which was checked. */
+/** Returns a constant estimator. `text` is the validated value of --oversubscribed-resources. */
 export function fixedEstimator(text: string): Estimator {
   const lent = revocable(text);
   return () => Promise.resolve(lent);
 }
 
-/** `most`: in no case more than that; undefined: whatever is unused. */
+/** Estimates from measured idle CPU and memory. `most` is an optional upper limit, as resource text. */
 export function pressureEstimator(options: ComparisonOptions, most: string | undefined): Estimator {
   const comparison = new Comparison(options);
   const unused = new Unused();

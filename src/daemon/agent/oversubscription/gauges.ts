@@ -1,24 +1,24 @@
 /**
- * Reads how busy the machine is and how its containers fare: what the kernel has counted since they began, so that two readings tell what
- * happened in between. What the kernel does not tell is left out.
+ * Reads the kernel's cumulative counters for the host and its containers. The difference of two readings is the usage
+ * in between. Unavailable counters are omitted.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parseFlatKeyed } from '../../../runtime/cgroups/flat-keyed.js';
 
-/** Of /proc/stat, on every Linux. */
+/** The unit of /proc/stat (USER_HZ). */
 const TICKS_PER_SEC = 100;
 const USEC_PER_SEC = 1_000_000;
 const KB_PER_MB = 1024;
 const BYTES_PER_MB = 1024 * 1024;
 
 export interface MachineReading {
-  /** Time that its cores have worked, together. */
+  /** Cumulative busy time of all cores. */
   readonly busySecs: number;
   readonly memMb: number;
   readonly freeMemMb: number;
-  /** Time in which somebody waited for memory. */
+  /** Cumulative time in which some process was stalled on memory. */
   readonly memWaitSecs: number;
   readonly load5Min: number;
   readonly load15Min: number;
@@ -26,27 +26,27 @@ export interface MachineReading {
 
 export interface ContainerReading {
   readonly cpuSecs: number;
-  /** Time in which one of its threads waited for a core, although no limit of its own held it back. */
+  /** Cumulative time in which a thread waited for a CPU, excluding throttling by the container's own limit. */
   readonly waitSecs: number;
-  /** That only its end gives back; undefined: nobody counts it. */
+  /** Memory that is freed only when the container exits. Undefined if not measured. */
   readonly memMb?: number | undefined;
 }
 
-/** What a container has used, as its statistics tell it. */
+/** A container's cumulative CPU time and current memory usage. */
 export interface UseReading {
   readonly cpuSecs: number;
-  /** undefined: nobody counts it. */
+  /** Undefined without cgroup memory accounting. */
   readonly memBytes: number | undefined;
 }
 
 export interface GaugePlaces {
   readonly proc: string;
-  /** Where cgroup v2 is mounted; undefined: nowhere. */
+  /** The cgroup v2 mount point, if any. */
   readonly cgroupMount: string | undefined;
 }
 
 export class Gauges {
-  /** The agent's own: who has none is in there as well. */
+  /** The agent's cgroup, which containers without their own also run in. */
   readonly #own: string | undefined;
 
   constructor(private readonly places: GaugePlaces) {
@@ -66,7 +66,7 @@ export class Gauges {
     return { ...parseMachine(stat, meminfo), memWaitSecs: parseWaitSecs(pressure), load5Min, load15Min };
   }
 
-  /** As `readContainer`, in a tenth of its time. */
+  /** Reads only CPU time and total memory, in a tenth of the time of `readContainer`. */
   readUse(pid: number, containerId: string): UseReading | undefined {
     return this.#readCgroup(pid, containerId, (read, find) => {
       const memory = find('memory.current');
@@ -78,8 +78,9 @@ export class Gauges {
   }
 
   /**
-   * undefined: it has ended, or has no cgroup. Read at once: there may be a thousand of them, and a turn of the thread pool costs ten times what
-   * the kernel does. `withMemory`: it counts that only when it is asked, which takes long.
+   * Returns a container's counters, or undefined if it has exited or has no cgroup. Reads are synchronous, because
+   * there may be a thousand containers and a thread pool round trip costs ten times the read. `withMemory` adds
+   * memory.stat, which the kernel is slow to compute.
    */
   readContainer(pid: number, containerId: string, withMemory: boolean): ContainerReading | undefined {
     return this.#readCgroup(pid, containerId, (read, find) => {
@@ -94,7 +95,7 @@ export class Gauges {
     });
   }
 
-  /** `find` gives undefined for a file that is not there, `read` throws. */
+  /** Passes two cgroup file readers to `take`. For a missing file, `find` returns undefined and `read` throws. */
   #readCgroup<Reading>(
     pid: number,
     containerId: string,
@@ -113,13 +114,13 @@ export class Gauges {
   }
 }
 
-/** Without what the kernel keeps of files. */
+/** Returns anonymous plus shared memory, excluding the page cache. */
 function parseOwnMemoryMb(stat: string): number {
   const counted = parseFlatKeyed(stat);
   return ((counted.get('anon') ?? 0) + (counted.get('shmem') ?? 0)) / BYTES_PER_MB;
 }
 
-/** Of the line "cpu": user, nice, system, idle, iowait, irq, softirq, steal. */
+/** Parses /proc/stat and /proc/meminfo. The "cpu" line has user, nice, system, idle, iowait, irq, softirq and steal. */
 function parseMachine(stat: string, meminfo: string) {
   const [user = 0, nice = 0, system = 0, , , ...interrupts] = (/^cpu +(.*)$/m.exec(stat)?.[1] ?? '')
     .split(' ')
@@ -129,12 +130,12 @@ function parseMachine(stat: string, meminfo: string) {
   return { busySecs: ticks / TICKS_PER_SEC, memMb: mb('MemTotal'), freeMemMb: mb('MemAvailable') };
 }
 
-/** Of a file of pressure stall information: how long somebody waited. */
+/** Returns the total "some" stall time from a pressure stall information (PSI) file. */
 export function parseWaitSecs(pressure: string): number {
   return Number(/^some .*\btotal=(\d+)$/m.exec(pressure)?.[1] ?? 0) / USEC_PER_SEC;
 }
 
-/** The cgroup of a container in /proc/PID/cgroup of a process in it, which may have moved further down. */
+/** Extracts a container's cgroup from /proc/PID/cgroup. The process may have moved to a descendant cgroup. */
 export function parseOwnCgroup(text: string, containerId: string): string | undefined {
   const path = parseCgroup(text);
   const at = path?.indexOf(containerId) ?? -1;

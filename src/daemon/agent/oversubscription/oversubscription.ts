@@ -1,7 +1,7 @@
 /**
- * Lends what tasks were promised and do not use, and takes it back before they lack it: the resource estimator and the QoS controller of Mesos,
- * built in. Looks at the machine from time to time and tells the core, which does the rest (core/lifecycle/lending.ts).
- * See docs/protocol.md#oversubscription.
+ * Runs the built-in resource estimator and QoS controller periodically. They offer allocated but idle resources as
+ * revocable, and reclaim them before other tasks suffer. The core applies the results (core/lifecycle/lending.ts). See
+ * docs/protocol.md#oversubscription.
  */
 import { messageOf } from '../../../base/error.js';
 import type { Logger } from '../../../base/system/logger.js';
@@ -12,13 +12,13 @@ import type { Controller } from './controllers.js';
 import type { Estimator } from './estimators.js';
 import { LOOKS } from './unused.js';
 
-/** Memory can run out in seconds. */
+/** Minimum interval between QoS checks. It is short because memory can run out in seconds. */
 const LEAST_CONTROL_INTERVAL_MS = 2_000;
 
 export interface OversubscriptionOptions {
-  /** undefined: nothing is lent. */
+  /** Undefined disables revocable resources. */
   readonly estimator?: Estimator | undefined;
-  /** undefined: nothing is taken back. */
+  /** Undefined disables preemption. */
   readonly controller?: Controller | undefined;
   readonly estimateIntervalMs: number;
   readonly controlIntervalMs: number;
@@ -30,12 +30,12 @@ export interface OversubscriptionOptions {
 export class Oversubscription {
   readonly #timers = new Set<NodeJS.Timeout>();
   #isClosed = false;
-  /** So many more times the estimator is not listened to, because somebody had to give back. */
+  /** Number of upcoming estimates to ignore, as a cooldown after a preemption. */
   #estimatesToSkip = 0;
 
   constructor(private readonly options: OversubscriptionOptions) {}
 
-  /** Once the agent has recovered. */
+  /** Starts sampling. Call it after recovery. */
   start(): void {
     const { controlIntervalMs, controller, estimateIntervalMs, estimator, view } = this.options;
     if (estimator !== undefined) this.#repeat(estimateIntervalMs, async () => this.#lend(await estimator(view)));
@@ -48,7 +48,7 @@ export class Oversubscription {
     for (const timer of this.#timers) clearTimeout(timer);
   }
 
-  /** At once, then `intervalMs` after each end of it. */
+  /** Runs `look` immediately, and again `intervalMs` after each run completes. */
   #repeat(intervalMs: number, look: () => Promise<void>): void {
     const { logger } = this.options;
     const again = () => {
@@ -75,7 +75,10 @@ export class Oversubscription {
     this.#post({ kind: 'lending', resources: (isOff ? Resources.empty : estimate).toWire() });
   }
 
-  /** What becomes free is not lent again soon: it would be taken back as soon. */
+  /**
+   * Applies a QoS correction and starts a cooldown, because resources offered again at once would soon be preempted
+   * again.
+   */
   async #correct(controller: Controller): Promise<void> {
     const correction = await controller(this.options.view);
     if (correction === undefined) return;

@@ -1,27 +1,33 @@
-/** Whether tasks lack what they were promised because others run on loan, and who of these has to go. Pure. */
+/** Detects when revocable tasks cause CPU or memory contention, and chooses the executor to preempt. */
 import type { Amounts, Tenant } from './tenants.js';
 
-/** Less free memory than this part: it could be gone before the next look. */
+/** Fraction of free memory below which it could run out before the next sample. */
 const NO_MEMORY = 0.05;
-/** Less than this part, while somebody waits for memory for this part of the time. */
+/**
+ * Memory is also low if less than `LITTLE_MEMORY` is free while processes stall for more than `LONG_MEMORY_WAIT` of the
+ * time.
+ */
 const LITTLE_MEMORY = 0.2;
 const LONG_MEMORY_WAIT = 0.1;
-/** Who waits for a core for this part of the time, and gets less than this part of those it was promised, is held back. */
+/**
+ * A task is starved if it waits for a CPU more than `LONG_CPU_WAIT` of the time and gets less than `ENOUGH_CPUS` of its
+ * allocation.
+ */
 const LONG_CPU_WAIT = 0.25;
 const ENOUGH_CPUS = 0.9;
-/** Who uses less of it than this is no help. */
+/** Executors that use less than this are not worth preempting. */
 const LEAST_USE: Amounts = { cpus: 0.05, memMb: 8 };
 
 export interface Shortage {
   readonly of: keyof Amounts;
-  /** For people, with the numbers. */
+  /** A human-readable reason, with the measurements. */
   readonly why: string;
 }
 
 export interface MemoryState {
   readonly memMb: number;
   readonly freeMemMb: number;
-  /** Part of the time since the last look in which somebody waited for memory. */
+  /** Fraction of the time since the last sample in which some process was stalled on memory. */
   readonly waited: number;
 }
 
@@ -33,12 +39,12 @@ export function findMemoryShortage({ freeMemMb, memMb, waited }: MemoryState): S
   return { of: 'memMb', why: `${Math.round(freeMemMb)} of ${Math.round(memMb)} MB memory were free${waits}` };
 }
 
-/** What a tenant had since the last look. */
+/** An executor's usage since the previous sample. */
 export interface Fare {
   readonly tenant: Tenant;
-  /** Cores, and MB. */
+  /** Average cores and current memory in MB. */
   readonly used: Amounts;
-  /** Part of the time in which it waited for a core. */
+  /** Fraction of the time spent waiting for a CPU. */
   readonly waited: number;
 }
 
@@ -52,7 +58,7 @@ export function findHeldBack(fares: readonly Fare[]): Shortage | undefined {
   return { of: 'cpus', why: `a task got ${got} and waited ${percent(waited)} of the time` };
 }
 
-/** Who uses most of what is short, of those that have it on loan; undefined: nobody whose end would help. */
+/** Returns the revocable executor that uses most of the scarce resource, or undefined if no preemption would help. */
 export function whoGives({ of }: Shortage, fares: readonly Fare[]): Tenant | undefined {
   const candidates = fares.filter(({ tenant, used }) => tenant.isLent && used[of] >= LEAST_USE[of]);
   return candidates.toSorted((one, other) => other.used[of] - one.used[of])[0]?.tenant;

@@ -1,4 +1,4 @@
-/** Who runs on this agent, with what for good and with what on loan, as those who measure see it. Pure. */
+/** Summarizes each executor's revocable and non-revocable allocation for the estimator and the QoS controller. */
 import { Resources } from '../../../offers/resources/resources.js';
 import { isTerminal } from '../../../wire/task-state.js';
 import type { AgentView, ExecutorView } from '../core/model/view.js';
@@ -8,14 +8,14 @@ export interface Amounts {
   readonly memMb: number;
 }
 
-/** An executor with its tasks: it is the least that can be ended. */
+/** The allocation of an executor and its tasks, which is the unit of preemption. */
 export interface Tenant {
   readonly frameworkId: string;
   readonly executorId: string;
   readonly containerId: string;
-  /** Those of its containers in which processes run. */
+  /** The executor's containers that have a running process. */
   readonly containers: readonly { readonly id: string; readonly pid: number }[];
-  /** What it has for good. */
+  /** The non-revocable allocation. `lent` is the revocable one. */
   readonly firm: Amounts;
   readonly lent: Amounts;
   /** Whether any of its resources is revocable, whatever its name. */
@@ -26,7 +26,7 @@ export function tenantsOf(view: AgentView): readonly Tenant[] {
   return executorsOf(view).map(tenantOf);
 }
 
-/** Those with something on loan. Mostly there are none, and that is to cost nothing. */
+/** Returns the executors with revocable resources. It is cheap in the common case that there are none. */
 export function borrowersOf(view: AgentView): readonly Tenant[] {
   const asksForLoan = ({ info, tasks }: ExecutorView) =>
     [info, ...Array.from(tasks.values(), (task) => task.info)].some(

@@ -1,27 +1,27 @@
 /**
- * What may be lent: what tasks were promised and nobody used, at each of the last looks. So what a task has just been given, or has just begun
- * to use, is not lent for minutes. Pure.
+ * Computes the allocated resources that were idle in every recent sample. Newly allocated or recently used resources
+ * are therefore not oversubscribed for some minutes.
  */
 import type { Amounts } from './tenants.js';
 
-/** How many looks what is lent was unused for. */
+/** Number of consecutive samples in which a resource must be idle to become revocable. */
 export const LOOKS = 20;
-/** Of what the agent has, never lent. */
+/** Fraction of the agent's capacity that is held back from oversubscription. */
 const HEADROOM = 0.1;
-/** In these steps: whoever is told of each change has other things to do. */
+/** Estimates are rounded down to these steps to limit the updates sent to the master. */
 const CPU_STEP = 0.5;
 const MEM_STEP_MB = 64;
 
 export const NOTHING: Amounts = { cpus: 0, memMb: 0 };
 
 export interface Use {
-  /** What the agent has in all, without what it lends. */
+  /** The agent's non-revocable total. */
   readonly capacity: Amounts;
-  /** What its tasks have for good. */
+  /** The non-revocable resources allocated to tasks. */
   readonly promised: Amounts;
-  /** By whomever on the machine. */
+  /** The measured usage of all processes on the host. */
   readonly inUse: Amounts;
-  /** Of that by tasks that give way. */
+  /** The part of `inUse` that revocable tasks cause. */
   readonly inUseOnLoan: Amounts;
 }
 
@@ -39,7 +39,7 @@ export class Unused {
     if (this.#looks.length > LOOKS) this.#looks.shift();
   }
 
-  /** At every one of the last looks; nothing before there were enough. */
+  /** The minimum over the sample window, or zero until the window is full. */
   get always(): Amounts {
     if (this.#looks.length < LOOKS) return NOTHING;
     const least = (name: keyof Amounts, step: number) =>

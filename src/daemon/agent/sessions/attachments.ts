@@ -1,6 +1,6 @@
 /**
- * Tasks that have streams of their own, joined to those who attach for as long as somebody is there. In between the supervisor reads alone, so
- * that a task is never held up by people who have left.
+ * Connects clients to the streams of attachable tasks. Without clients only the supervisor reads the output, so a
+ * client that has left never blocks a task.
  */
 import type { Containerizer } from '../../../runtime/containerizer.js';
 import { Switchboard } from './switchboard.js';
@@ -13,7 +13,10 @@ export class Attachments {
     this.#containerizer = containerizer;
   }
 
-  /** To be used at once: it goes with its last user. Throws NOT_FOUND when the container is gone. */
+  /**
+   * Returns the container's switchboard. Use it immediately, because it closes when its last client leaves. Throws
+   * NOT_FOUND if the container is gone.
+   */
   find(containerId: string, hasTerminal: boolean): Promise<Switchboard> {
     const found = this.#open.get(containerId) ?? this.#attach(containerId, hasTerminal);
     this.#open.set(containerId, found);
@@ -33,7 +36,7 @@ export class Attachments {
         forget();
         streams.leave();
       });
-      // Who asked for it is to watch from the beginning.
+      // Defer reading so that the caller can subscribe before the first output.
       setImmediate(() => switchboard.start());
       void switchboard.ended.then(forget);
       return switchboard;

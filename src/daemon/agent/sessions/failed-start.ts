@@ -1,6 +1,6 @@
 /**
- * A program that is not there, or is none. Where a shell would say so and give 127 or 126, a session does the same: who asked for it sees
- * the reason in its output, whatever client that is.
+ * Simulates a session whose command is missing or not executable. Like a shell, it prints the error and exits with 127
+ * or 126, so every client shows the reason.
  */
 import { MesoError } from '../../../base/error.js';
 import { exitStatusOfExec } from '../../../runtime/launcher/failure.js';
@@ -8,11 +8,11 @@ import type { ProgramStreams } from './switchboard.js';
 
 export interface FailedStart {
   readonly streams: ProgramStreams;
-  /** As of wait(2). */
+  /** A raw wait(2) status. */
   readonly waitStatus: number;
 }
 
-/** undefined: the launch failed for another reason. */
+/** Returns the simulated session for an exec error, or undefined for other launch failures. */
 export function failedStartOf(error: unknown, hasTerminal: boolean): FailedStart | undefined {
   const exitStatus = error instanceof MesoError ? exitStatusOfExec(error) : undefined;
   if (!(error instanceof MesoError) || exitStatus === undefined) return undefined;

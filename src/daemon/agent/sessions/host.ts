@@ -1,4 +1,7 @@
-/** What a program beside a task takes over from it: the same as the task, or its executor, was given. Pure. */
+/**
+ * Describes a container as an exec target: the environment, user and directories that a new process inherits from its
+ * task or executor.
+ */
 import type { ContainerVolume, StreamsSpec } from '../../../runtime/containerizer.js';
 import type { ProvidedImage } from '../../../runtime/provision/images.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
@@ -11,11 +14,11 @@ import { type TaskEnvironmentOptions, taskEnvironment } from '../shell/task-envi
 import { attachedVolumesIn, volumesIn } from '../shell/task-volumes.js';
 
 export interface Host extends GuestHost {
-  /** As the APIs name its container: that of a task in a group has a parent. */
+  /** The container's id in the APIs. A group task's id has a parent. */
   readonly id: mesos.ContainerID;
-  /** Those of the task itself, if somebody can attach to them. */
+  /** The task's own streams, if clients can attach to them. */
   readonly streams?: StreamsSpec | undefined;
-  /** Its persistent ones, in its sandbox. */
+  /** The persistent volumes in the sandbox. */
   readonly volumes?: readonly ContainerVolume[] | undefined;
 }
 
@@ -25,13 +28,13 @@ export interface HostSurroundings extends Pick<TaskEnvironmentOptions, 'agentId'
   imageOf(containerId: string): ProvidedImage | undefined;
 }
 
-/** undefined: no program of a task or an executor runs in that container. */
+/** Returns the exec target, or undefined if no task or executor process runs in the container. */
 export function findHost(view: AgentView, containerId: string, surroundings: HostSurroundings): Host | undefined {
   const isMeant = ({ container }: Pick<ExecutorView, 'container'>) =>
     container.id === containerId && container.phase === 'running';
   for (const { executors, info: framework, tasks } of view.frameworks.values()) {
     const executor = [...executors.values()].find(isMeant);
-    // The container of the built-in one has no program, and nothing to join.
+    // The built-in executor's container has no process to join.
     if (executor !== undefined && isBuiltIn(executor)) return undefined;
     const run = executor ?? [...tasks.values()].find(isMeant);
     if (run !== undefined) return describeHost(run, framework, surroundings);
@@ -47,7 +50,7 @@ function describeHost(
   const isTask = 'taskId' in run;
   const [first] = isTask ? [run] : run.tasks.values();
   const executor = isTask ? undefined : run.info;
-  // An executor of a framework may have no task at the moment; nothing of its surroundings is from one.
+  // A custom executor may have no task. A placeholder suffices, because its environment does not depend on one.
   const task = first?.info ?? { name: '', task_id: { value: '' }, agent_id: { value: agentId } };
   const sandboxDir = sandboxPath(run);
   const within = isTask ? run : undefined;

@@ -1,6 +1,6 @@
 /**
- * The programs that people run in containers of tasks (LAUNCH_NESTED_CONTAINER_SESSION). Each runs for the one who launched it and is killed
- * when that one is gone. How the last ones ended is remembered for those who ask late. See docs/protocol.md#agent-calls.
+ * Manages exec sessions in task containers (LAUNCH_NESTED_CONTAINER_SESSION). A session is killed when its client
+ * disconnects. Recent exit statuses are retained for later wait calls. See docs/protocol.md#agent-calls.
  */
 import { messageOf } from '../../../base/error.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
@@ -18,32 +18,32 @@ import { failedStartOf } from './failed-start.js';
 import type { Host } from './host.js';
 import { Switchboard } from './switchboard.js';
 
-/** Of one task, at once. */
+/** Maximum number of concurrent sessions per task. */
 const MAX_SESSIONS = 64;
-/** Of all tasks. */
+/** Maximum number of retained exit statuses, across all tasks. */
 const MAX_REMEMBERED = 1_000;
 
 export interface SessionsOptions {
   readonly guests: Guests;
   readonly containerizer: Pick<Containerizer, 'attach' | 'destroy' | 'signal' | 'userScopeOf'>;
-  /** undefined: no task runs in a container of that id. */
+  /** Returns the exec target, or undefined if no such container is running. */
   findHost(id: mesos.ContainerID): Host | undefined;
 }
 
 export interface SessionRequest {
-  /** As the client chose it, with the container of the task as its parent. */
+  /** The id chosen by the client, with the task's container as its parent. */
   readonly id: mesos.ContainerID;
   readonly command: mesos.CommandInfo | undefined;
   readonly container: mesos.ContainerInfo | undefined;
 }
 
 export interface Session {
-  /** Of the containerizer; undefined: its program could not be started. */
+  /** The id used by the containerizer. Undefined if the command could not start. */
   readonly containerId: string | undefined;
   readonly switchboard: Switchboard;
   readonly ended: Promise<ContainerEnd>;
   signal(signalNumber: number): Promise<void>;
-  /** Kills what is left of it. */
+  /** Kills the session's remaining processes. */
   end(): void;
 }
 
@@ -51,7 +51,7 @@ interface Entry {
   readonly id: mesos.ContainerID;
   /** Container of the task. */
   readonly hostId: string;
-  /** undefined: it is being launched. */
+  /** Undefined while the session is launching. */
   session: Session | undefined;
   hasEnded: boolean;
 }
@@ -60,7 +60,7 @@ export class Sessions {
   readonly #options: SessionsOptions;
   readonly #attachments: Attachments;
   readonly #entries = new Map<string, Entry>();
-  /** Ends of the last ones, oldest first. */
+  /** Ids of recently exited sessions, oldest first. */
   readonly #remembered: string[] = [];
 
   constructor(options: SessionsOptions) {
@@ -68,7 +68,7 @@ export class Sessions {
     this.#attachments = new Attachments(options.containerizer);
   }
 
-  /** `taken`: there is one of that id. */
+  /** Launches a session, or returns `taken` if the id is in use. */
   async launch(request: SessionRequest): Promise<Session | 'taken' | Rejection> {
     const { id } = request;
     const path = formatContainerId(id);
@@ -101,7 +101,7 @@ export class Sessions {
     return host && this.#options.containerizer.userScopeOf(host.containerId);
   }
 
-  /** By one that runs, is being launched or has ended. */
+  /** Whether a launching, running or exited session has this id. */
   isTaken(id: mesos.ContainerID): boolean {
     return this.#entries.has(formatContainerId(id));
   }
@@ -110,7 +110,7 @@ export class Sessions {
     return this.#entries.get(formatContainerId(id))?.session;
   }
 
-  /** The streams of a session, or those of a task. `none`: it was launched without. */
+  /** Returns the streams of a session or task, or `none` if the task was launched without attachable streams. */
   async findStreams(id: mesos.ContainerID): Promise<Switchboard | 'none' | Rejection> {
     const unknown = reject('not-found', `Container ${formatContainerId(id)} cannot be found`);
     const session = this.find(id);
@@ -121,7 +121,7 @@ export class Sessions {
     return this.#attachments.find(host.containerId, host.streams.terminal !== undefined).catch(() => unknown);
   }
 
-  /** Whether it has a program that can be signalled or looked at. */
+  /** Whether the session exists and has not exited. */
   isRunning(id: mesos.ContainerID): boolean {
     const entry = this.#entries.get(formatContainerId(id));
     return entry !== undefined && !entry.hasEnded;
@@ -133,7 +133,7 @@ export class Sessions {
     );
   }
 
-  /** Forgets how it ended. */
+  /** Deletes the session's record, including its exit status. */
   forget(id: mesos.ContainerID): void {
     this.#entries.delete(formatContainerId(id));
   }

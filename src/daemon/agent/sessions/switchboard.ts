@@ -1,6 +1,6 @@
 /**
- * Joins one program's streams to the people who use it: all of them see its output, at the pace of the slowest, and one at a time gives it
- * input. What they do not take stays in the program's own pipes.
+ * Connects one process's streams to its clients. All clients receive the output, at the pace of the slowest, and one at
+ * a time can send input. Unread output stays in the process's pipes.
  */
 import { deferred } from '../../../runtime/deferred.js';
 import type { ContainerStreams } from '../../../runtime/streams/container-streams.js';
@@ -9,18 +9,18 @@ import type { ContainerOutput, WindowSize } from '../../../runtime/streams/frame
 export type ProgramStreams = Pick<ContainerStreams, 'read' | 'write' | 'endInput' | 'resize' | 'leave' | 'close'>;
 
 export interface Spectator {
-  /** Settles when it can take more. Never rejects. */
+  /** Delivers output and resolves when the subscriber can accept more. Never rejects. */
   take(output: ContainerOutput): Promise<void>;
-  /** There is no more. */
+  /** Signals the end of the output. */
   end(): void;
 }
 
-/** Held by whoever gives the input. */
+/** Exclusive access to a process's input. */
 export interface Keyboard {
   write(data: Uint8Array): Promise<void>;
   endInput(): Promise<void>;
   resize(size: WindowSize): void;
-  /** Somebody else may have it. */
+  /** Makes the input available to other clients. */
   release(): void;
 }
 
@@ -32,7 +32,7 @@ export class Switchboard {
   #state: 'waiting' | 'reading' | 'over' = 'waiting';
   #hasKeyboard = true;
 
-  /** `onUnused`: everybody who used it has left. */
+  /** `onUnused` is called when the last client has left. */
   constructor(
     streams: ProgramStreams,
     readonly hasTerminal: boolean,
@@ -42,17 +42,17 @@ export class Switchboard {
     this.#onUnused = onUnused;
   }
 
-  /** Settles when the program can be used no more. */
+  /** Resolves when the output stream has closed. */
   get ended(): Promise<void> {
     return this.#over.promise;
   }
 
-  /** Reads also while nobody watches: what is written then is for nobody. */
+  /** Starts reading. Output is discarded while there are no subscribers. */
   start(): void {
     if (this.#state === 'waiting') void this.#read();
   }
 
-  /** The first one gets everything from the beginning, later ones what comes from now on. */
+  /** Subscribes to the output. The first subscriber gets it from the beginning, later ones from now on. */
   watch(spectator: Spectator): void {
     if (this.#state === 'over') {
       spectator.end();
@@ -67,7 +67,7 @@ export class Switchboard {
     this.#look();
   }
 
-  /** undefined: somebody has it. */
+  /** Acquires the input, or returns undefined if another client holds it. */
   takeKeyboard(): Keyboard | undefined {
     if (!this.#hasKeyboard) return undefined;
     this.#hasKeyboard = false;

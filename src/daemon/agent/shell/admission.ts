@@ -1,7 +1,7 @@
 /**
- * As what an agent comes back to its cluster. What detection finds of cpus and memory may change without the machine: the limits
- * of a cgroup are changed while tasks run, and versions before this one did not look at them. The agent then goes on with what
- * its cluster was told, as long as the machine has it, and says so: refused, it would leave its tasks alone.
+ * Decides which AgentInfo a restarted agent registers with. Detected CPUs and memory can change on the same hardware,
+ * because cgroup limits change and older versions ignored them. The agent then warns and keeps its registered values as
+ * long as the host has them, because refusing to start would leave its tasks unmanaged.
  */
 import type { Logger } from '../../../base/system/logger.js';
 import { Resources } from '../../../offers/resources/resources.js';
@@ -22,11 +22,11 @@ export interface Return {
 
 export interface Admission {
   readonly agentInfo: mesos.AgentInfo;
-  /** The machine is another one since its last boot, and so is the agent. */
+  /** Whether the host changed across a reboot, so that the agent needs a new id. */
   readonly isNewAgent: boolean;
 }
 
-/** Throws REFUSED when the agent is not what its cluster was told it is. */
+/** Returns the AgentInfo to use. Throws REFUSED if it is incompatible with the previous registration. */
 export async function admit({ bootId, checkpointDir, config, describe, logger, state }: Return): Promise<Admission> {
   const agentInfo = await describe();
   const before = state.agent?.agent_info;
@@ -39,7 +39,7 @@ export async function admit({ bootId, checkpointDir, config, describe, logger, s
   const agentId = before.id.value;
   const isSameBoot = state.agent?.boot_id === bootId;
   const hasMore = findChanges(agentInfo, 'additive').length === 0;
-  // Who has volumes here knows the agent by its id.
+  // Keep the id if possible, because frameworks locate their volumes by it.
   if (isSameBoot || (state.resources.length > 0 && !hasMore)) {
     const asTold = await describe(toldOf(before));
     if (findChanges(asTold).length === 0) {

@@ -1,4 +1,4 @@
-/** The fetcher of an agent, as its flags say. */
+/** Creates the agent's fetcher from its flags. */
 import { resolve as absolute, join } from 'node:path';
 import type { Logger } from '../../../base/system/logger.js';
 import { FetchCache } from '../../../runtime/fetcher/fetch-cache.js';

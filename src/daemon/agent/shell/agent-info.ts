@@ -1,4 +1,4 @@
-/** What the agent announces about its machine: AgentInfo without id. See docs/protocol.md#agent-registration. */
+/** Builds the host's AgentInfo, without an id. See docs/protocol.md#agent-registration. */
 import { MesoError } from '../../../base/error.js';
 import { isRejection } from '../../../base/rejection.js';
 import { parseAttributes } from '../../../offers/resources/attributes.js';
@@ -13,7 +13,7 @@ function requireGpus({ isolation }: AgentConfig, offered: number, found = 0): vo
     throw new MesoError('BAD_INPUT', `--resources has ${offered} gpus, and there are ${found} for tasks`);
 }
 
-/** Throws BAD_INPUT naming the flag that cannot be read, or whose disks are not there. */
+/** Throws BAD_INPUT, naming the flag that is invalid or refers to missing disks. */
 export async function describeMachine(
   config: AgentConfig,
   address: AdvertisedAddress,

@@ -1,9 +1,9 @@
 /**
- * Joins the agent core to the world: what comes from the master and from containers becomes events, effects become
- * frames, launches, signals and log lines. Decides nothing about tasks.
+ * The imperative shell of the agent core. It turns master frames and container reports into events, and effects into
+ * frames, launches, signals and log lines. It makes no decisions about tasks.
  *
- * Invariants: the core hears of the end of a container only after it has recovered; nothing is sent on a link that the
- * core does not know to be up.
+ * Invariants: the core receives container exits only after recovery; nothing is sent on a link before the core knows
+ * that it is up.
  */
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -66,14 +66,14 @@ import type { NewRun, Sandboxes } from './sandboxes.js';
 import { taskEnvironment } from './task-environment.js';
 import { refuseCoveredFiles, TaskVolumes } from './task-volumes.js';
 
-/** This agent's channel of its link; it shares the connection with nobody. */
+/** The agent's link channel. It is the only channel on the connection. */
 const CHANNEL = 1;
 const SIGTERM = 15;
-/** Making a container is mostly waiting for the kernel; more at once than this only makes each slower. */
+/** Container creation mostly waits for the kernel, so higher concurrency only slows each launch. */
 const MAX_CONCURRENT_LAUNCHES = 16;
-/** A disk can be filled in a few seconds; looking costs microseconds. */
+/** Interval of host resource checks. A disk can fill in seconds, and a check takes microseconds. */
 const LOOK_INTERVAL_MS = 5_000;
-/** A full disk does not keep the agent from ending. */
+/** How long shutdown waits for sent signals to be checkpointed, so that a full disk cannot block it. */
 const SIGNAL_PATIENCE_MS = 1_000;
 
 export interface AgentShellOptions {
@@ -88,27 +88,27 @@ export interface AgentShellOptions {
   readonly fetcher: Fetcher;
   readonly images: ContainerImages;
   readonly gauges: Gauges;
-  /** Signs the tokens of executors; undefined: they get none. */
+  /** Signs executor tokens. Undefined if none are issued. */
   readonly executorKey?: Uint8Array | undefined;
-  /** undefined: executors on the old driver are not heard. */
+  /** Undefined if v0 drivers are disabled. */
   readonly drivers?: AgentDrivers | undefined;
-  /** Who masters have to be; undefined: the cluster is open. */
+  /** How the agent verifies its masters. Undefined in an unsecured cluster. */
   readonly masters?: Trust | undefined;
   readonly discovery: MasterDiscovery;
-  /** This agent is to get a new certificate, at a moment of its own choice. */
+  /** Called when the master requests a certificate renewal at any time within `withinMs`. */
   onKeysNotice?(withinMs: number): void;
-  /** Where others reach the agent's HTTP server now. */
+  /** Returns the current advertised address. */
   locate(): AdvertisedAddress;
   onRegistered(agentId: string): void;
   onEnd(end: CoreEnd): void;
-  /** The agent cannot go on. */
+  /** Called on an unrecoverable error. */
   onFatal(error: unknown): void;
 }
 
 export class AgentShell {
   readonly #options: AgentShellOptions;
   readonly #driver: CoreDriver;
-  /** What programs of executors call. */
+  /** Receives calls from v1 executors. */
   readonly executors = new ExecutorStreams((event) => this.#driver.post(event));
   readonly #oldDrivers: DriverSessions | undefined;
   readonly #launches: Launches;
@@ -117,14 +117,14 @@ export class AgentShell {
   readonly #volumes: TaskVolumes;
   readonly #watch: MachineWatch;
   readonly #oversubscription: Oversubscription;
-  /** What containers use. */
+  /** The resource usage history of containers. */
   readonly usage: UsageWatch;
   readonly #commandChecks: CommandChecks;
   readonly #checks: Checks;
-  /** The agent's directory exists. */
+  /** Resolves once the agent's sandbox directory exists. */
   #opened: Promise<void> = Promise.resolve();
   #recovered = false;
-  /** Containers that are being told to end: the next process must know that they were. */
+  /** SIGTERM deliveries that are not yet checkpointed. The next agent process must know about them. */
   readonly #signalling = new Set<Promise<void>>();
   #destroyErrors = 0;
 
@@ -204,7 +204,7 @@ export class AgentShell {
           logger.info({ reason, detail }, 'lost the master');
           this.#driver.post({ kind: 'link-lost' });
         },
-        // The link tells which masters it tried, and their words.
+        // The link client already logs each master's refusal.
         onRefused: () => undefined,
       },
     });
@@ -214,7 +214,7 @@ export class AgentShell {
     return this.#destroyErrors;
   }
 
-  /** Gives the core what was found; resolves when its answer is durable. Then the agent may `join`. */
+  /** Passes the recovered state to the core and resolves once the result is durable. Call `join` afterwards. */
   async recover(checkpoint: CheckpointState, fates: ReadonlyMap<string, ContainerFate>): Promise<void> {
     const { sandboxes } = this.#options;
     const agentId = checkpoint.agent?.agent_info.id?.value;
@@ -228,7 +228,7 @@ export class AgentShell {
     void sandboxes.retireLeftovers(agentId, (containerId) => live.has(containerId));
   }
 
-  /** Begins to look for the master. */
+  /** Starts the monitors and connects to the master. */
   join(): void {
     this.#oversubscription.start();
     this.usage.start();
@@ -244,7 +244,7 @@ export class AgentShell {
     this.#driver.post({ kind: 'unregister' });
   }
 
-  /** The containerizer reports it; resolves when the end is durable. Call it only after `recover` was called. */
+  /** Reports a container exit and resolves once it is durable. Must not be called before `recover`. */
   async onTerminated(termination: ContainerTermination): Promise<void> {
     if (!this.#commandChecks.onTerminated(termination))
       await this.#driver.postDurably({ kind: 'container-terminated', termination });
@@ -254,7 +254,7 @@ export class AgentShell {
     return this.#recovered;
   }
 
-  /** Containers keep running; launches that did not get to their first instruction are given up. */
+  /** Stops the shell. Containers keep running; launches whose command has not started are aborted. */
   async close(): Promise<void> {
     const told = this.#link.close();
     this.#watch.close();
@@ -268,7 +268,9 @@ export class AgentShell {
     await Promise.all([told, this.#driver.stop()]);
   }
 
-  /** What a launch failed for may keep the next ones from their start, too. */
+  /**
+   * Forwards a launch event. A failure triggers a host resource check, because its cause may affect further launches.
+   */
   #onLaunchEvent(event: AgentEvent): void {
     this.#driver.post(event);
     if (event.kind !== 'container-launch-failed') return;
@@ -351,7 +353,7 @@ export class AgentShell {
     }
   }
 
-  /** One that cannot be signalled has its time, too, before it is destroyed. */
+  /** Sends SIGTERM. The grace period starts even if signaling fails. */
   #terminate(containerId: string): Promise<void> {
     const sent = this.#options.containerizer.signal(containerId, SIGTERM);
     const tell = () => this.#driver.postDurably({ kind: 'container-signalled', containerId });
@@ -402,7 +404,10 @@ export class AgentShell {
     this.#driver.post({ kind: 'volumes-changed', uuid, failure });
   }
 
-  /** Where that fails, as on a full disk, launches fail, each after another try. */
+  /**
+   * Creates the agent's sandbox directory. If that fails, as on a full disk, each launch retries it once before
+   * failing.
+   */
   #open(agentId: string): Promise<void> {
     const { logger, sandboxes } = this.#options;
     this.#opened = sandboxes.open(agentId);
@@ -415,7 +420,7 @@ export class AgentShell {
     if (agentId !== undefined) this.#options.sandboxes.retire({ agentId, ...effect });
   }
 
-  /** Files and image, side by side; undefined: it needs neither. */
+  /** Fetches the files and images, concurrently where possible. Returns undefined if the launch needs neither. */
   #fetch(request: LaunchRequest, signal: AbortSignal): Promise<unknown> | undefined {
     const { containerId, executor, task } = request;
     const { containerizer, fetcher, images } = this.#options;
@@ -440,7 +445,7 @@ export class AgentShell {
     return works.length === 0 ? undefined : allOrNone(works, signal);
   }
 
-  /** The sandbox is made for them, and found there when the container is prepared. Returns where it is. */
+  /** Creates the sandbox early, fetches the files into it and returns its path. */
   async #fetchFiles(
     request: LaunchRequest,
     uris: readonly mesos.CommandInfo_URI[],
@@ -476,7 +481,7 @@ export class AgentShell {
     this.#driver.post({ kind: 'image-inspected', containerId, image: imageReportOf(task, declarations) });
   }
 
-  /** `owner` undefined: the agent. */
+  /** Creates the sandbox. `owner` is undefined if the agent's user owns it. */
   async #makeSandbox(request: LaunchRequest): Promise<{ sandboxDir: string; owner: UserIds | undefined }> {
     await this.#opened.catch(() => this.#open(request.agentId));
     const { container } = request.executor ?? request.task;
@@ -487,13 +492,16 @@ export class AgentShell {
     return { sandboxDir: await this.#options.sandboxes.create(run, owner), owner };
   }
 
-  /** Only root can give a directory away; everybody else's tasks run as the agent or fail in the containerizer. */
+  /**
+   * Resolves the owner for a task's directories. Only root can chown; a non-root agent's tasks run as the agent or fail
+   * in the containerizer.
+   */
   async #idsOf(user: string | undefined): Promise<UserIds | undefined> {
     const canGive = this.#options.config.switchUser && process.getuid?.() === 0;
     return canGive && user ? this.#users.resolve(user) : undefined;
   }
 
-  /** Programs of tasks have no business with the agent. */
+  /** Issues a token for a custom executor. Tasks get none, because they do not call the agent. */
   #tokenFor({ containerId, executor, framework }: LaunchRequest): Promise<string> | undefined {
     const { executorKey } = this.#options;
     if (executorKey === undefined || executor === undefined) return undefined;
@@ -501,7 +509,7 @@ export class AgentShell {
     return issueExecutorToken(ids, executorKey);
   }
 
-  /** What a program of a task finds around it, its checks included. */
+  /** Returns the environment, user and working directory of a task and its checks. */
   #surroundings(
     request: TaskPlace & Pick<LaunchRequest, 'executor'>,
     token?: string,
@@ -531,7 +539,10 @@ export class AgentShell {
     return { ip, hostname };
   }
 
-  /** Of executors, with those of ended tasks: their sandboxes stay until their ends are acknowledged. */
+  /**
+   * Returns the ids of containers whose sandboxes are still needed, including those of tasks with an unacknowledged
+   * terminal update.
+   */
   #liveContainers(): readonly string[] {
     const executors = [...this.#options.core.view.frameworks.values()].flatMap(({ executors }) => [
       ...executors.values(),

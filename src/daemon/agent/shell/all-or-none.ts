@@ -1,6 +1,6 @@
-/** Several things that a launch needs, side by side: the first that fails ends the others. */
+/** Runs launch steps concurrently, and aborts the rest when one fails. */
 
-/** Settles when nothing of them goes on. Rejects with what failed first. */
+/** Waits for all steps to stop. Rejects with the first error. */
 export async function allOrNone(
   works: readonly ((signal: AbortSignal) => Promise<unknown>)[],
   signal: AbortSignal,

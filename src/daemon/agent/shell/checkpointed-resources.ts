@@ -1,6 +1,6 @@
 /**
- * Are what was reserved and created on this agent still parts of what it is configured with? If not it does not start: it
- * would lose volumes with their data, or promise what it does not have. Pure. See docs/protocol.md#agent-recovery.
+ * Verifies that checkpointed reservations and volumes still fit the configured resources. Otherwise the agent refuses
+ * to start, because it would lose volumes or offer resources that it lacks. See docs/protocol.md#agent-recovery.
  */
 import { MesoError } from '../../../base/error.js';
 import { isRejection } from '../../../base/rejection.js';
@@ -8,7 +8,7 @@ import { applyCheckpointed } from '../../../offers/resources/checkpointed.js';
 import { Resources } from '../../../offers/resources/resources.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 
-/** Throws REFUSED and says what to do. */
+/** Throws REFUSED, with suggested fixes, if they do not fit. */
 export function requireCheckpointed(
   configured: readonly mesos.Resource[],
   checkpointed: readonly mesos.Resource[],

@@ -1,4 +1,6 @@
-/** From a task, or an executor and its first task, to what the containerizer is asked for. Pure. See docs/protocol.md#requests-and-limits. */
+/**
+ * Builds the container spec of a task, or of an executor and its first task. See docs/protocol.md#requests-and-limits.
+ */
 import { present } from '../../../base/assert.js';
 import { MesoError } from '../../../base/error.js';
 import { isLoopback } from '../../../net/ip.js';
@@ -19,16 +21,16 @@ export interface ContainerSurroundings {
   readonly environment: Readonly<Record<string, string>>;
   readonly sandboxDir: string;
   readonly volumes: readonly ContainerVolume[];
-  /** Of the executor whose container it lives in. */
+  /** The volumes of the parent executor's container. */
   readonly outerVolumes?: readonly ContainerVolume[] | undefined;
   readonly imageVolumes?: ContainerSpec['imageVolumes'];
-  /** False: every task runs as the agent does. */
+  /** If false, every task runs as the agent's user. */
   readonly switchUser: boolean;
-  /** undefined: the container sees the file system of the machine. */
+  /** Undefined if the container uses the host file system. */
   readonly image?: ProvidedImage | undefined;
 }
 
-/** `request` is of what the core took: there is a command, with a value unless the image may have one. */
+/** The core has validated `request`: it has a command, with a value unless the image can supply one. */
 export function containerSpec(request: LaunchRequest, surroundings: ContainerSurroundings): ContainerSpec {
   const { executor, outerSize, task, within } = request;
   const { environment, image, sandboxDir, volumes } = surroundings;
@@ -59,13 +61,13 @@ export function containerSpec(request: LaunchRequest, surroundings: ContainerSur
   };
 }
 
-/** undefined: neither it nor the group whose network it shares names one. */
+/** Returns the container's hostname, or that of the group whose network it shares, if either has one. */
 function hostnameOf(container: mesos.ContainerInfo | undefined, within: LaunchRequest['within']): string | undefined {
   const isShared = namedNetworks(container).length === 0 && (within?.networks.length ?? 0) > 0;
   return container?.hostname ?? (isShared ? within?.hostname : undefined);
 }
 
-/** An executor asks its agent for tasks, and in a network of its own nobody answers on the agent's loopback address. Throws LAUNCH_FAILED. */
+/** Throws LAUNCH_FAILED if an executor with its own network could not reach an agent that listens on loopback. */
 export function refuseUnreachable({ executor }: Pick<LaunchRequest, 'executor'>, agentIp: string): void {
   if (!isLoopback(agentIp) || ownNetworks(executor?.container).length === 0) return;
   const reason = `this agent listens on ${agentIp} alone, which an executor in a network of its own does not reach`;
@@ -77,7 +79,7 @@ function namesOf({ executor, task }: LaunchRequest): readonly string[] {
   return name === undefined ? [id.value] : [name, id.value];
 }
 
-/** The command's own user, else the framework's; undefined: neither names one. */
+/** Returns the command's user, or else the framework's, if either is set. */
 export function userOf({
   executor,
   framework,
@@ -86,12 +88,12 @@ export function userOf({
   return [(executor ?? task).command?.user, framework.user].find((user) => user !== undefined && user !== '');
 }
 
-/** As whom its program runs; undefined: that is said elsewhere. */
+/** Returns the user that the process runs as. Undefined if none is set or Docker Engine chooses it. */
 export function seenUserOf(request: Parameters<typeof userOf>[0]): string | undefined {
   return bringsOwnImage((request.executor ?? request.task).container) ? undefined : userOf(request);
 }
 
-/** undefined: nobody can attach to the task. */
+/** Returns the stream settings, or undefined if the task is not attachable. */
 export function streamsOf({
   container,
   labels,
@@ -105,7 +107,7 @@ export function terminalOf(container: mesos.ContainerInfo | undefined): WindowSi
   return info && { rows: info.window_size?.rows ?? 0, columns: info.window_size?.columns ?? 0 };
 }
 
-/** What a container has of its image. */
+/** Returns the root file system and working directory that an image provides. */
 export function rootOf(image: ProvidedImage | undefined): Pick<ContainerSpec, 'root' | 'workingDir'> {
   return image === undefined ? {} : { root: image.root, workingDir: image.runtime.workingDir };
 }
@@ -119,7 +121,7 @@ export function workingDirOf(
   return options === undefined ? image?.workingDir : (options.workingDir ?? image?.workingDir ?? '/');
 }
 
-/** What a container begins with. Throws as `programOf` does. */
+/** Returns the executable and arguments of the container's main process. Throws like `programOf`. */
 export function launchedProgram(
   command: mesos.CommandInfo,
   container: mesos.ContainerInfo | undefined,
@@ -139,8 +141,8 @@ export function launchedProgram(
 }
 
 /**
- * `value` is the file to run; `arguments` is all that it is given, the name it runs under (argv[0]) included. Only a container with an image
- * can do without a value. Throws LAUNCH_FAILED.
+ * Converts a CommandInfo to an executable and argv. Without a shell, `value` is the executable and `arguments` includes
+ * argv[0]. Only a container with an image may omit `value`. Throws LAUNCH_FAILED.
  */
 export function programOf(command: mesos.CommandInfo, image?: ImageRuntime): Pick<ContainerSpec, 'argv' | 'program'> {
   const given = command.arguments ?? [];

@@ -1,8 +1,8 @@
 /**
- * Drives the agent core: commits what it wants durable, all of a step in one transaction, and performs the rest.
+ * Runs the agent core: commits each step's changes in one transaction and performs its other effects.
  *
- * Invariants: `afterPersist` effects of a step come after its commit and after those of every earlier step; a checkpoint that fails leaves
- * no ground to stand on, and is as fatal as a core that throws.
+ * Invariants: a step's `afterPersist` effects run after its commit and after those of all earlier steps; a checkpoint
+ * failure is fatal, like an exception in the core.
  */
 import type { Clock } from '../../../base/clock.js';
 import { MesoError } from '../../../base/error.js';
@@ -12,7 +12,7 @@ import type { AgentCore } from '../core/agent-core.js';
 import type { AgentEffect, AgentEvent, CheckpointChange } from '../core/protocol.js';
 
 type PersistEffect = Extract<AgentEffect, { readonly type: 'persist' }>;
-/** What the shell does by itself. */
+/** Any effect other than a checkpoint change. */
 export type ShellEffect = Exclude<AgentEffect, PersistEffect>;
 
 export interface CoreDriverOptions {
@@ -21,7 +21,7 @@ export interface CoreDriverOptions {
   readonly store: Pick<CheckpointStore, 'commit'>;
   /** Performs one effect, synchronously; effects of a kind come in their order. */
   perform(effect: ShellEffect): void;
-  /** Called once; the agent cannot go on. */
+  /** Called once, on an unrecoverable error. */
   onFatal(error: unknown): void;
 }
 
@@ -29,9 +29,9 @@ export class CoreDriver {
   readonly #options: CoreDriverOptions;
   readonly #loop: CoreLoop<AgentEvent, AgentEffect>;
   #waiters: (() => void)[] = [];
-  /** Rejects one `postDurably` each. */
+  /** The reject functions of pending `postDurably` calls. */
   readonly #waiting = new Set<(error: Error) => void>();
-  /** The end of the newest commit and of what follows from it. */
+  /** Resolves when the latest commit and its effects have completed. */
   #tail: Promise<void> = Promise.resolve();
   #outstanding = 0;
 
@@ -49,12 +49,12 @@ export class CoreDriver {
     });
   }
 
-  /** Hands an event to the core with the rest of this turn. */
+  /** Queues an event, to be batched with the others of this event loop tick. */
   post(event: AgentEvent): void {
     this.#loop.post(event);
   }
 
-  /** As `post`; resolves when what the core made of the event is durable. Rejects with REFUSED when it never will be. */
+  /** Posts an event and resolves once its changes are durable. Rejects with REFUSED if the driver stops first. */
   postDurably(event: AgentEvent): Promise<void> {
     return new Promise((resolve, reject) => {
       if (this.#loop.isStopped) {
@@ -70,7 +70,7 @@ export class CoreDriver {
     });
   }
 
-  /** No more steps. Resolves when commits under way are over. */
+  /** Stops the core and waits for commits in progress. */
   async stop(): Promise<void> {
     this.#loop.stop();
     this.#rejectWaiting();
@@ -81,7 +81,7 @@ export class CoreDriver {
     const waiters = this.#waiters;
     this.#waiters = [];
     const persists = effects.filter((effect): effect is PersistEffect => effect.type === 'persist');
-    // The disk gets its work first: it takes longest.
+    // Start the commit first, because it takes longest.
     const committed = persists.length > 0 ? this.#commit(persists) : undefined;
     this.#performAll(effects, 'now');
     const finish = () => {

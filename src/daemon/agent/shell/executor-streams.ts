@@ -1,6 +1,6 @@
 /**
- * The calls of executors that wait for the core's answer, and the streams that some of them became, by the number that the core knows them
- * by. A stream that the core ended is not reported to it.
+ * Holds pending executor calls and open subscription streams, by the id that the core uses. Streams that the core
+ * closed are not reported back to it.
  */
 import type { Rejection } from '../../../base/rejection.js';
 import { SCHEDULER_STREAM_LIMITS, type StreamWriter } from '../../../http/stream-writer.js';
@@ -25,7 +25,7 @@ export class ExecutorStreams {
     this.#post = post;
   }
 
-  /** The core answers. */
+  /** Passes a call to the core, which responds through `answer`. */
   receive(received: ReceivedCall<executor.Call>): void {
     const id = ++this.#lastId;
     this.#waiting.set(id, received);
@@ -60,7 +60,7 @@ export class ExecutorStreams {
     stream?.writer.write(encodeEvent(stream.format, executor.Event, event));
   }
 
-  /** After what is queued. */
+  /** Closes the stream after its queued events. */
   end(id: number): void {
     const stream = this.#open.get(id);
     this.#open.delete(id);

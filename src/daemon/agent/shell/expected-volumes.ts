@@ -1,11 +1,11 @@
-/** Which volumes an agent that starts must find on its disks, by its checkpoint. Pure. */
+/** Derives from the checkpoint which volume directories must exist at startup. */
 import { isRejection } from '../../../base/rejection.js';
 import { upgradeResource } from '../../../offers/resources/validation.js';
 import { type Volume, volumeKey, volumeOf } from '../../../runtime/volumes/volume.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { CheckpointState } from '../core/protocol.js';
 
-/** Of those that were being destroyed nobody knows how far that got; it is done again. */
+/** Excludes volumes with a pending DESTROY, which may be partly done and will be repeated. */
 export function expectedVolumes({
   operations,
   resources,

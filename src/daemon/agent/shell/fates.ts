@@ -1,4 +1,4 @@
-/** Asks the containerizer what became of the containers of the checkpoint. */
+/** Recovers the state of checkpointed containers from the containerizer. */
 import type { Containerizer, KnownContainer } from '../../../runtime/containerizer.js';
 import type * as checkpoint from '../../../wire/gen/mesoctl-checkpoint.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
@@ -10,7 +10,10 @@ import { containerSize } from '../core/model/container-size.js';
 import type { CheckpointState, ContainerFate } from '../core/protocol.js';
 import { findNetworks } from './found-networks.js';
 
-/** By container id. Containers that the checkpoint does not know are destroyed. `isCpuRequestHard`: as for `containerSize`. */
+/**
+ * Returns the states by container id. Containers missing from the checkpoint are destroyed. For `isCpuRequestHard`, see
+ * `containerSize`.
+ */
 export async function findFates(
   containerizer: Containerizer,
   state: CheckpointState,
@@ -44,12 +47,12 @@ export async function findFates(
   return new Map(await Promise.all(fates));
 }
 
-/** What was asked for, by container. */
+/** The checkpointed executors and tasks, by container id. */
 interface Requests {
   readonly programs: ReadonlyMap<string, mesos.ExecutorInfo | undefined>;
-  /** Of a container, and of all within one. */
+  /** The live tasks of each container, including nested ones. */
   readonly tasks: ReadonlyMap<string, readonly mesos.TaskInfo[]>;
-  /** The container around each. */
+  /** The parent of each nested container. */
   readonly parents: ReadonlyMap<string, string>;
 }
 
@@ -66,7 +69,7 @@ function readRequests({ executors = [], tasks: rows }: CheckpointState): Request
   return { programs, tasks, parents };
 }
 
-/** Of its own, or those that all in the container around it share. */
+/** Whether the container has named networks or shares those of its parent. */
 function hasNetworks(asked: Requests, id: string): boolean {
   const program = asked.programs.get(id);
   const infos = program === undefined ? (asked.tasks.get(id) ?? []) : [program];
@@ -77,7 +80,7 @@ function hasNetworks(asked: Requests, id: string): boolean {
   );
 }
 
-/** One that has ended is nothing to look for. */
+/** Describes a client container for recovery, unless its exit is already recorded. */
 function knownOfClient(row: checkpoint.Container, client: checkpoint.ClientContainer): readonly KnownContainer[] {
   if (client.end !== undefined) return [];
   const within = client.outer_id && { containerId: client.outer_id.value };

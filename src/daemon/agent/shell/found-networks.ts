@@ -1,8 +1,8 @@
-/** The networks of a container that has its own, with its addresses there. */
+/** Looks up the networks and addresses of a container with its own network. */
 import type { Containerizer } from '../../../runtime/containerizer.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 
-/** undefined: nobody knows. Its tasks run without, and tell no address then. */
+/** Returns undefined if the lookup fails. The tasks then run without reporting an address. */
 export async function findNetworks(
   containerizer: Pick<Containerizer, 'status'>,
   containerId: string,

@@ -1,8 +1,8 @@
 /**
- * Programs that run beside a task, in its container: what a person starts there, or a check. They belong to whoever started them, so the
- * agent's core never hears of them: they are in no checkpoint, and end with their task and with the agent.
+ * Runs exec processes, for sessions and command checks, in a task's container. The core does not track them. They are
+ * not checkpointed, and they exit with their task or the agent.
  *
- * Invariant: a guest that was launched has exactly one end, and `ended` settles with it.
+ * Invariant: each launched process reports exactly one exit, which resolves `ended`.
  */
 import { randomUuid } from '../../../base/system/random.js';
 import type {
@@ -13,15 +13,15 @@ import type {
 } from '../../../runtime/containerizer.js';
 import { type Deferred, deferred } from '../../../runtime/deferred.js';
 
-/** What it takes over from the task. */
+/** The properties that an exec process inherits from the task. */
 export interface GuestHost extends Pick<ContainerSpec, 'containerId' | 'environment' | 'user' | 'workingDir'> {
-  /** Where its output goes if nobody has its streams. */
+  /** The directory for the output of a process without attached streams. */
   readonly sandboxDir: string;
 }
 
-/** The program, and what of its surroundings is not the task's. */
+/** The command of an exec process, and the settings that differ from the task's. */
 export interface GuestSpec extends Pick<ContainerSpec, 'argv' | 'program' | 'streams'> {
-  /** For who has to name it before it is there; default: a new one. */
+  /** Lets the caller know the id before the launch. Defaults to a random id. */
   readonly containerId?: string | undefined;
   /** Added to the environment of the task. */
   readonly environment?: Readonly<Record<string, string>> | undefined;
@@ -33,7 +33,7 @@ export interface Guest {
   readonly ended: Promise<ContainerTermination>;
 }
 
-/** It lives off the task's. */
+/** An exec process shares the task's resources. */
 const NO_RESOURCES: Pick<ContainerSpec, 'requests' | 'limits'> = {
   requests: { cpus: 0, memMb: 0, diskMb: 0 },
   limits: {},
@@ -47,7 +47,9 @@ export class Guests {
     this.#containerizer = containerizer;
   }
 
-  /** `starting`: before its first instruction; if that rejects, it never runs. Throws LAUNCH_FAILED. */
+  /**
+   * Launches an exec process. `starting` runs before the command, and prevents it by rejecting. Throws LAUNCH_FAILED.
+   */
   async launch(
     host: GuestHost,
     { containerId = randomUuid(), environment, user, ...program }: GuestSpec,
@@ -75,7 +77,7 @@ export class Guests {
     return { containerId, ended: end.promise };
   }
 
-  /** The containerizer reports the end of a container; false: it is none of these. */
+  /** Handles a container exit. Returns false if it is not one of these exec processes. */
   onTerminated(termination: ContainerTermination): boolean {
     const end = this.#ends.get(termination.containerId);
     this.#ends.delete(termination.containerId);

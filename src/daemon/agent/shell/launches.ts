@@ -1,9 +1,9 @@
 /**
- * Launches under way: makes sandboxes and containers, a bounded number at a time, and holds each task before its first
- * instruction until the core says that it may run (`release`) or that it may not (`abort`).
+ * Creates sandboxes and containers with limited concurrency, and holds each command until the core calls `release` or
+ * `abort`.
  *
- * Invariants: each launch is answered by exactly one `container-launched` or `container-launch-failed`; an aborted
- * launch that was not released runs nothing of the task.
+ * Invariants: each launch produces exactly one `container-launched` or `container-launch-failed`; a launch aborted
+ * before its release never runs the command.
  */
 import { MesoError, messageOf } from '../../../base/error.js';
 import type { ContainerCheckpoint, Containerizer, ContainerSpec } from '../../../runtime/containerizer.js';
@@ -21,11 +21,11 @@ const SLOW_LAUNCH_MS = DOWNLOAD_UPDATE_INTERVAL_MS + 1_000;
 export interface LaunchesOptions {
   readonly containerizer: Pick<Containerizer, 'launch' | 'destroy' | 'status'>;
   readonly maxConcurrent: number;
-  /** Brings the task's files, before anything else and beside all launches that need none; undefined: it has none. */
+  /** Fetches the task's files and images first, outside the concurrency limit. Returns undefined if there are none. */
   fetch?(request: LaunchRequest, signal: AbortSignal): Promise<unknown> | undefined;
   /** Where the progress of `fetch` is read. */
   readonly downloads?: DownloadSources | undefined;
-  /** Makes the sandbox and says what to run; a rejection fails the launch. */
+  /** Creates the sandbox and returns the container spec. A rejection fails the launch. */
   prepare(request: LaunchRequest): Promise<ContainerSpec>;
   post(event: AgentEvent): void;
 }
@@ -53,7 +53,7 @@ export class Launches {
     this.#downloads = options.downloads && new DownloadWatch(options.downloads, (event) => this.#post(event));
   }
 
-  /** Not yet answered. */
+  /** Number of launches in progress. */
   get size(): number {
     return this.#byContainer.size;
   }
@@ -98,7 +98,7 @@ export class Launches {
     } else void this.#options.containerizer.destroy(containerId).catch(() => undefined);
   }
 
-  /** Gives up every launch that was not released; nothing is posted from here on. */
+  /** Aborts every unreleased launch and stops posting events. */
   close(): void {
     this.#closed = true;
     this.#queue = [];

@@ -1,33 +1,36 @@
 /**
- * Looks whether the machine has what a new task needs: room and inodes where the agent makes its directories, open files,
- * memory. What is lacking is told in words that stay the same as long as it lacks.
+ * Monitors the host resources that new tasks need: disk space, inodes, file descriptors and memory. The message for an
+ * exhausted resource stays the same while the condition lasts.
  */
 import { readFile } from 'node:fs/promises';
 import type { Clock } from '../../../base/clock.js';
 import { findDescriptorLack } from '../../../base/system/descriptors.js';
 import { type DiskRoom, readDiskRoom, type Stock } from '../../../runtime/sandbox/disk-room.js';
 
-/** Less than this of a thing is none; of a small file system less than a hundredth, or than what some launches take. */
+/**
+ * Minimum free amounts. The disk thresholds are 1% of the file system, clamped between `small` (enough for a few
+ * launches) and `usual`.
+ */
 const LEAST_BYTES = { usual: 16 * 1024 * 1024, small: 1024 * 1024 };
 const LEAST_INODES = { usual: 1_000, small: 128 };
 const LEAST_PART = 0.01;
 const LEAST_MEMORY_KB = 16 * 1024;
-/** So many times the least must be free again before what lacked is no longer said to lack. */
+/** Hysteresis: an exhausted resource recovers once this multiple of its threshold is free. */
 const ENOUGH = 2;
-/** What one launch opens at a time, with some to spare. */
+/** Minimum free file descriptors: those of one launch, plus a margin. */
 const LEAST_FILES = 16;
-/** Launches come faster than the interval, and use up what there is. */
+/** Minimum interval of checks triggered by launches, which can exhaust resources between periodic checks. */
 const LAUNCH_INTERVAL_MS = 500;
 const CHECKPOINT_BLOCKED = 'the agent cannot write its checkpoint: the disk is full or a quota is exhausted';
 
 export interface MachineWatchOptions {
   readonly clock: Clock;
-  /** Directories in which a launch makes something. */
+  /** The directories that launches write to. */
   readonly places: readonly string[];
   readonly intervalMs: number;
   /** Called at each check while the machine is full, and once with undefined when it no longer is. */
   onResult(full: string | undefined, isCheckpointBlocked: boolean): void;
-  /** Something lacks, still or again: frees what can be had. */
+  /** Called to free resources at each check that finds one exhausted. */
   onFull(): void;
 }
 
@@ -43,7 +46,7 @@ export class MachineWatch {
     this.#timer.unref();
   }
 
-  /** A launch begins: looks, unless somebody just did. */
+  /** Checks at the start of a launch, unless a check has just run. */
   onLaunch(): void {
     if (this.options.clock.now().monotonicMs - this.#lookedAtMs >= LAUNCH_INTERVAL_MS) void this.look();
   }
@@ -54,7 +57,7 @@ export class MachineWatch {
     void this.look();
   }
 
-  /** Looks now; whoever asks while somebody looks gets the same answer. Never rejects. */
+  /** Checks immediately. Concurrent callers share one check. Never rejects. */
   look(): Promise<void> {
     this.#looking ??= this.#look().finally(() => {
       this.#looking = undefined;
@@ -77,7 +80,7 @@ export class MachineWatch {
   }
 }
 
-/** `before`: what lacked the last time. */
+/** Describes the first exhausted resource, if any. `before` is the previous result. */
 async function findLack(places: readonly string[], before: string | undefined): Promise<string | undefined> {
   if (findDescriptorLack(LEAST_FILES) !== undefined)
     return 'the agent has no open files left: close connections to it, or raise LimitNOFILE=';
@@ -90,7 +93,7 @@ async function findLack(places: readonly string[], before: string | undefined): 
   return isScarce(await readMemoryKb(), LEAST_MEMORY_KB, before === memory) ? memory : undefined;
 }
 
-/** Pure. */
+/** Returns a message if the directory's file system is out of space or inodes. `before` is the previous result. */
 export function lackOfRoom(place: string, { bytes, inodes }: DiskRoom, before: string | undefined): string | undefined {
   const noRoom = `the disk of ${place} is full`;
   if (isUsedUp(bytes, LEAST_BYTES, before === noRoom)) return noRoom;
@@ -106,7 +109,7 @@ function isScarce(free: number, least: number, wasScarce: boolean): boolean {
   return free < (wasScarce ? ENOUGH * least : least);
 }
 
-/** With what can be swapped out; without limit where the kernel does not tell. */
+/** Returns available memory plus free swap, or infinity if the kernel does not report it. */
 async function readMemoryKb(): Promise<number> {
   const text = await readFile('/proc/meminfo', 'utf8').catch(() => '');
   const read = (name: string) => Number(new RegExp(`^${name}:\\s*(\\d+) kB$`, 'm').exec(text)?.[1]);

@@ -1,6 +1,6 @@
 /**
- * May an agent come back under its old id although it describes itself differently? A scheduler relies on what it was
- * told, so by default nothing may change; `additive` lets things be added. Pure. See docs/protocol.md#agent-recovery.
+ * Decides whether an agent may keep its id after its AgentInfo changed. Schedulers rely on that information, so the
+ * default policy allows no change, and `additive` allows only additions. See docs/protocol.md#agent-recovery.
  */
 import { MesoError } from '../../../base/error.js';
 import { isRejection } from '../../../base/rejection.js';
@@ -14,13 +14,13 @@ export interface Reconfiguration {
   readonly before: mesos.AgentInfo;
   readonly after: mesos.AgentInfo;
   readonly policy: 'equal' | 'additive';
-  /** The port was not asked for (--port 0), so that it differs means nothing. */
+  /** Whether a port change is ignored, as with --port 0. */
   readonly anyPort: boolean;
-  /** The name was not asked for either (no --hostname): an address given as a name may change as addresses do. */
+  /** True without --hostname. A hostname that is an IP address may then change. */
   readonly anyHostname: boolean;
 }
 
-/** What forbids it, one line each; empty: nothing does. */
+/** Returns one line for each change that the policy forbids. */
 export function findIncompatibilities(change: Reconfiguration): readonly string[] {
   const { after, anyPort, before, policy } = change;
   const isAddress = change.anyHostname && isIpAddress(before.hostname);
@@ -42,7 +42,7 @@ export function findIncompatibilities(change: Reconfiguration): readonly string[
   return found;
 }
 
-/** Says what changed and what to do about it. */
+/** Builds the REFUSED error that lists the changes and possible fixes. */
 export function changedError(found: readonly string[], policy: string, checkpointDir: string): MesoError {
   return new MesoError(
     'REFUSED',
@@ -71,7 +71,7 @@ function domainKey(domain: mesos.DomainInfo | undefined): string {
   return JSON.stringify([domain?.fault_domain?.region.name, domain?.fault_domain?.zone.name]);
 }
 
-/** As the same text is read today: quotes, carriage returns and comments were parts of values once. */
+/** Reparses stored attributes. Earlier versions included quotes, carriage returns and comments in values. */
 function readAnew(attributes: readonly mesos.Attribute[]): readonly mesos.Attribute[] {
   const read = parseAttributes(unquoted(formatAttributes(attributes)));
   return isRejection(read) ? attributes : read;
@@ -86,7 +86,7 @@ function attributesFit(
   return before.every((old) => after.some((attribute) => covers(attribute, old)));
 }
 
-/** Scalars may grow, ranges and sets may gain members, text stays. */
+/** Whether a change is additive: scalars may grow, ranges and sets may gain members, and text must be equal. */
 function covers(after: mesos.Attribute, before: mesos.Attribute): boolean {
   if (after.name !== before.name || after.type !== before.type) return false;
   switch (before.type) {

@@ -1,7 +1,6 @@
 /**
- * The sandboxes of one agent: makes them for launches, shows them to operators, lets them be collected when their tasks
- * are over. All of an agent's sandboxes hang below one directory, so that one attachment shows them all, the moment they
- * exist. See docs/protocol.md#sandboxes.
+ * Creates sandboxes, exposes them in the files API and schedules their garbage collection. They share one parent
+ * directory, so a single attachment exposes each as soon as it exists. See docs/protocol.md#sandboxes.
  */
 import { statfsSync, utimesSync } from 'node:fs';
 import { mkdir, readdir } from 'node:fs/promises';
@@ -15,7 +14,7 @@ import { agentDir, agentsDir, executorDir, frameworkDir, type RunIds, runDir } f
 import type { ActionObject } from '../../../security/rules/approver.js';
 import { recordSandboxOwner } from '../access/sandbox-owner.js';
 
-/** What some twenty launches at a time take. */
+/** Minimum free inodes, enough for about twenty concurrent launches. */
 const LEAST_INODES = 128;
 /** The number of components in FRAMEWORK/executors/EXECUTOR/runs/CONTAINER. */
 const SANDBOX_DEPTH = 5;
@@ -28,27 +27,27 @@ export interface SandboxesOptions {
 }
 
 export interface NewRun extends RunIds {
-  /** The one that it is made for. */
+  /** The task that the sandbox is created for. */
   readonly taskId: string;
   /** What authorization needs to know about the sandbox after the agent has forgotten the task. */
   readonly access?: ActionObject | undefined;
 }
 
 export interface RetiredRun extends RunIds {
-  /** Whether its executor goes on, as another run, or its framework, with others. */
+  /** The highest directory level that is no longer in use. */
   readonly over: 'run' | 'executor' | 'framework';
 }
 
 export class Sandboxes {
   readonly #options: SandboxesOptions;
-  /** Directories that were asked for since somebody began to look for leftovers; undefined: nobody does. */
+  /** Directories used since the scan for leftovers began. Undefined while no scan is running. */
   #used: Set<string> | undefined;
 
   constructor(options: SandboxesOptions) {
     this.#options = options;
   }
 
-  /** Makes the agent's directory and shows what is in it. Throws MesoError DISK. */
+  /** Creates the agent's directory and attaches it to the files API. Throws DISK. */
   async open(agentId: string): Promise<void> {
     const { files, workDir } = this.#options;
     this.#used?.add(agentDir(workDir, agentId));
@@ -64,7 +63,7 @@ export class Sandboxes {
     }
   }
 
-  /** Deletes finished ones before their time if the disk is that full. Resolves when that is done. */
+  /** Deletes finished sandboxes early if space or inodes are low, and waits for the deletions. */
   async makeRoom(): Promise<void> {
     const { collector, workDir } = this.#options;
     if (lacksInodes(workDir)) return collector.makeRoom();
@@ -72,18 +71,18 @@ export class Sandboxes {
     await collector.settled();
   }
 
-  /** The path of the sandbox of a run, where it will be or is. */
+  /** Returns a run's sandbox path, whether or not it exists. */
   path(ids: RunIds): string {
     return runDir(this.#options.workDir, ids);
   }
 
-  /** Makes the sandbox of a run, or of a task in a group, and keeps what is above it from being collected. */
+  /** Creates the sandbox of a run or group task, and cancels the garbage collection of its parent directories. */
   async create(ids: NewRun, owner: { readonly uid: number; readonly gid: number } | undefined): Promise<string> {
     const { collector, workDir } = this.#options;
     const run = { ...ids, containerId: ids.parentId ?? ids.containerId, parentId: undefined };
     for (const dirOf of [frameworkDir, executorDir, runDir]) this.#used?.add(dirOf(workDir, run));
     await collector.unschedule(frameworkDir(workDir, ids));
-    // An executor that runs again keeps its directory; what it ran before may go all the same.
+    // A reused executor directory stays, but its earlier runs can still be collected.
     const isReused = await collector.unschedule(executorDir(workDir, ids));
     if (isReused) await this.#scheduleRuns(executorDir(workDir, ids), (other) => other === run.containerId);
     if (lacksInodes(workDir)) await collector.makeRoom();
@@ -96,7 +95,7 @@ export class Sandboxes {
     return sandbox;
   }
 
-  /** Its time runs from now on. */
+  /** Schedules the run's directories for garbage collection, with the delay starting now. */
   retire(run: RetiredRun): void {
     const { workDir } = this.#options;
     this.#schedule(run.over === 'run' ? runDir(workDir, run) : executorDir(workDir, run));
@@ -104,8 +103,8 @@ export class Sandboxes {
   }
 
   /**
-   * What earlier agent processes left: directories of other agent ids, and runs that nothing needs any more. Tasks may be launched meanwhile.
-   * `isLive`: of those that are taken over.
+   * Schedules the leftovers of earlier agent processes for garbage collection: directories of other agent ids, and
+   * finished runs. Launches may run concurrently. `isLive` identifies recovered containers.
    */
   async retireLeftovers(agentId: string | undefined, isLive: (containerId: string) => boolean): Promise<void> {
     const { workDir } = this.#options;
@@ -134,7 +133,9 @@ export class Sandboxes {
     if (!frameworkIsLive) this.#scheduleUnused(frameworkDir(workDir, ids));
   }
 
-  /** The runs of an executor that goes on. Those that wait already keep their age. */
+  /**
+   * Schedules the finished runs of an executor that is still in use. Runs that are already scheduled keep their age.
+   */
   async #scheduleRuns(executor: string, isLive: (containerId: string) => boolean): Promise<void> {
     for (const run of await namesIn(`${executor}/runs`)) {
       const path = `${executor}/runs/${run}`;
@@ -149,7 +150,7 @@ export class Sandboxes {
   #schedule(path: string): void {
     const { collector, logger } = this.#options;
     try {
-      // The age of a directory counts from the end of its task, not from its last new file.
+      // A directory's age is measured from its task's exit instead of its last modification.
       touch(path);
       collector.schedule(path);
     } catch (error) {
@@ -158,13 +159,16 @@ export class Sandboxes {
   }
 }
 
-/** Short tasks use them up faster than anybody looks at the disk. Synchronous for the same reason as `createSandbox`. */
+/**
+ * Whether inodes are nearly exhausted, which short tasks can cause between disk checks. Synchronous for the same reason
+ * as `createSandbox`.
+ */
 function lacksInodes(path: string): boolean {
   try {
     const { files, ffree } = statfsSync(path);
     return files > 0 && ffree < LEAST_INODES;
   } catch {
-    // Whoever makes something there says why that fails.
+    // Creating the sandbox will report the error.
     return false;
   }
 }
@@ -173,12 +177,12 @@ async function namesIn(path: string): Promise<readonly string[]> {
   return readdir(path).catch(() => []);
 }
 
-/** One that is gone need not be collected. */
+/** Sets the modification time to now. A missing directory is ignored. */
 function touch(path: string): void {
   const now = new Date();
   try {
     utimesSync(path, now, now);
   } catch {
-    // `schedule` looks for itself.
+    // `schedule` checks the path itself.
   }
 }

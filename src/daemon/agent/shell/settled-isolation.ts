@@ -1,6 +1,6 @@
 /**
- * What `--isolation auto` comes to for this agent. What it ran with is remembered beside the checkpoint, so that a restart is
- * refused rather than weaker; an agent of a version that did not remember ran with all of the default, which was required.
+ * Resolves `--isolation auto`. The isolators in use are stored next to the checkpoint, so that a restart fails instead
+ * of weakening isolation. Versions that stored nothing required the full default set.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,17 +18,17 @@ const EAGAIN = 11;
 const ENOMEM = 12;
 
 export interface IsolationWish {
-  /** As --isolation names it, `auto` perhaps with others; undefined: auto. */
+  /** The value of --isolation, which may include `auto`. Undefined means `auto`. */
   readonly asked: readonly string[] | undefined;
   readonly cgroupsRoot: string;
-  /** Of the checkpoint; exists. */
+  /** The checkpoint directory, which must exist. */
   readonly directory: string;
-  /** The checkpoint knows an agent: this is no first start. */
+  /** Whether the checkpoint has an agent record from an earlier start. */
   readonly hasRunBefore: boolean;
   readonly logger: Logger;
 }
 
-/** Names for the containerizer. Throws ISOLATION_MISSING. */
+/** Returns the isolator names for the containerizer. Throws ISOLATION_MISSING. */
 export async function settleIsolation(
   { asked, cgroupsRoot, directory, hasRunBefore, logger }: IsolationWish,
   readFacts: (options: { readonly cgroupsRoot: string }) => Promise<MachineFacts> = readMachineFacts,
@@ -49,7 +49,7 @@ export async function settleIsolation(
   return all;
 }
 
-/** What was found then passes: nothing is to be decided by it. */
+/** Whether the probes failed for lack of processes or memory. Such transient results must not decide the isolation. */
 function isShort({ namespaces }: MachineFacts): boolean {
   return namespaces.size === 0 || [...namespaces.values()].some((errno) => errno === EAGAIN || errno === ENOMEM);
 }
@@ -63,7 +63,7 @@ function recallIsolation(directory: string): readonly string[] | undefined {
   }
 }
 
-/** Once the agent can run with it; in one step, and on disk before the first task. Throws DISK. */
+/** Stores the isolators atomically. Call it once they are known to work, before the first task. Throws DISK. */
 export async function rememberIsolation(directory: string, isolation: readonly string[]): Promise<void> {
   const before = recallIsolation(directory);
   if (before?.join() === isolation.join()) return;

@@ -1,7 +1,7 @@
 /**
- * The complete environment of a task or an executor, as a function of who runs it where. Nothing is inherited from the agent.
- * Later sources override earlier ones: defaults, --executor-environment-variables, the image, what Mesos promises (MESOS_*), the
- * task's own variables, and last the role, which a task may not lie about. See docs/protocol.md#task-environment.
+ * Builds the complete environment of a task or executor. Nothing is inherited from the agent. Later sources override
+ * earlier ones: defaults, --executor-environment-variables, the image, the MESOS_* variables, the task's variables, and
+ * finally the role, which a task must not forge. See docs/protocol.md#task-environment.
  */
 import { formatDuration } from '../../../base/text/duration.js';
 import { splitAddress } from '../../../net/address.js';
@@ -17,7 +17,7 @@ import { durationMs } from '../core/tasks/durations.js';
 import { AGENT_PROCESS_NAME } from '../drivers/process-names.js';
 
 export const DEFAULT_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
-/** What the original adds to a task's own grace for its executor. */
+/** The margin that Mesos adds to a task's grace period for its executor. */
 const EXECUTOR_MARGIN_MS = 2_000;
 
 export interface TaskEnvironmentOptions {
@@ -30,22 +30,22 @@ export interface TaskEnvironmentOptions {
     | 'recoveryTimeoutMs'
   >;
   readonly agentId: string;
-  /** Of the agent's HTTP server, HOST:PORT. */
+  /** The HOST:PORT of the agent's HTTP server. */
   readonly endpoint: string;
   readonly framework: mesos.FrameworkInfo;
   readonly task: mesos.TaskInfo;
-  /** Whose program it is; undefined: that of the task. */
+  /** The custom executor being launched. Undefined for a task's own command. */
   readonly executor?: mesos.ExecutorInfo | undefined;
   /** Set for a task in a group. */
   readonly within?: object | undefined;
   readonly sandboxDir: string;
-  /** What its program shows to the agent; undefined: nothing. */
+  /** The executor's authentication token, if any. */
   readonly token?: string | undefined;
-  /** By which its program knows the agent; undefined: as everybody does. */
+  /** The agent's process name in MESOS_SLAVE_PID. Defaults to `slave(1)`. */
   readonly processName?: string | undefined;
-  /** Where its program is to listen if it has the network of the machine; undefined: that is not the agent's business. */
+  /** LIBPROCESS_IP for an executor on the host network. If undefined, the variable is not set. */
   readonly machineIp?: string | undefined;
-  /** Of the container's image; undefined: it has none. */
+  /** The runtime configuration of the container's image, if any. */
   readonly image?: ImageRuntime | undefined;
 }
 
@@ -62,7 +62,10 @@ export function taskEnvironment(options: TaskEnvironmentOptions): Record<string,
   };
 }
 
-/** What is known here of an image wins over what is for all; one that the containerizer brings would lose. */
+/**
+ * Returns the defaults, overridden by the image's variables. Docker Engine tasks get no defaults, which would override
+ * their image.
+ */
 function common(options: TaskEnvironmentOptions): Record<string, string> {
   const { config, executor, image, task } = options;
   const forAll = { ...forDrivers(options), ...config.executorEnvironmentVariables };
@@ -72,7 +75,10 @@ function common(options: TaskEnvironmentOptions): Record<string, string> {
   return { PATH: DEFAULT_PATH, ...home, ...forAll, ...image?.environment };
 }
 
-/** Without an address libprocess takes that of the host name, which is right in a network of one's own only. No path of the machine is in an image. */
+/**
+ * Returns the variables for v0 drivers. Without LIBPROCESS_IP, libprocess resolves the hostname, which is correct only
+ * in a container network. Host library paths do not exist in an image.
+ */
 function forDrivers({ config, executor, image, machineIp, task }: TaskEnvironmentOptions): Record<string, string> {
   const { container } = executor ?? task;
   const library = image === undefined && !bringsOwnImage(container) ? config.nativeJavaLibrary : undefined;
@@ -82,12 +88,12 @@ function forDrivers({ config, executor, image, machineIp, task }: TaskEnvironmen
   };
 }
 
-/** Where the program finds its sandbox. */
+/** Returns the sandbox path inside the container. */
 function seenSandbox({ executor, image, sandboxDir, task }: TaskEnvironmentOptions): string {
   return image === undefined && !bringsOwnImage((executor ?? task).container) ? sandboxDir : SANDBOX_IN_ROOT;
 }
 
-/** No executor would find its agent by it: that is not its job. */
+/** Returns the MESOS_* variables of a group task, which is not an executor and needs none for finding the agent. */
 function promisedToMember(options: TaskEnvironmentOptions): Record<string, string> {
   return { MESOS_SANDBOX: seenSandbox(options), MESOS_TASK_ID: options.task.task_id.value };
 }
@@ -118,7 +124,10 @@ function promised(options: TaskEnvironmentOptions): Record<string, string> {
   };
 }
 
-/** Every framework is, but only programs of executors ask to know whether to wait for the agent. */
+/**
+ * Returns the value of MESOS_CHECKPOINT. Every framework is checkpointed, but only executors act on it, by waiting for
+ * a restarted agent.
+ */
 function isCheckpointed({ executor, framework }: TaskEnvironmentOptions): boolean {
   return executor !== undefined || framework.checkpoint === true;
 }

@@ -1,6 +1,7 @@
 /**
- * The persistent volumes of a task or an executor that is being launched: finds their directories and gives them to the task's user. The
- * owner of a shared volume does not change while another task has it. A custom executor gets those of its tasks while it runs. See docs/protocol.md#persistent-volumes.
+ * Locates the persistent volumes of a task or executor at launch and chowns them to its user. A shared volume keeps its
+ * owner while another task uses it. Task volumes are also attached to running custom executors. See
+ * docs/protocol.md#persistent-volumes.
  */
 import { posix } from 'node:path';
 import { MesoError, messageOf } from '../../../base/error.js';
@@ -33,7 +34,10 @@ export class TaskVolumes {
     this.#liveTasks = liveTasks;
   }
 
-  /** `owner` undefined: the task runs as the agent. Throws MesoError: the volume is not there. */
+  /**
+   * Prepares a launch's volumes. `owner` is undefined if the task runs as the agent's user. Throws if a volume is
+   * missing.
+   */
   async prepare(
     { containerId, executor, task }: LaunchRequest,
     owner: Owner | undefined,
@@ -50,7 +54,10 @@ export class TaskVolumes {
     return [...own, ...ofTask.map((volume) => ({ ...volume, isDetachable: true }))];
   }
 
-  /** Those of the executor that the task's container lives in. Once a task has run there they stay whose they are: it may have seen to that. */
+  /**
+   * Prepares the parent executor's volumes. Ownership is left alone once a task has run there, because the task may
+   * have changed it.
+   */
   async prepareOuter(
     { containerId, framework, within }: LaunchRequest,
     idsOf: (user: string | undefined) => Promise<Owner | undefined>,
@@ -126,7 +133,10 @@ export class TaskVolumes {
   }
 }
 
-/** Whose a volume is that their executor has at `path`: the first that mounts it, writers before readers. Root needs no owning. Undefined if an image decides. */
+/**
+ * Chooses the owner of the executor's volume at `path`: the first non-root user that mounts it, writers before readers.
+ * Returns undefined if an image decides.
+ */
 export function outerUserOf(
   path: string,
   tasks: readonly mesos.TaskInfo[],
@@ -141,7 +151,7 @@ export function outerUserOf(
   return users.find((user) => user !== 'root') ?? framework.user;
 }
 
-/** Those that a program with these resources sees, for whoever lives in its container. */
+/** Returns the persistent volumes in a task's or executor's resources, for use by nested containers. */
 export function volumesIn(workDir: string, holder: Pick<mesos.TaskInfo, 'resources'>): readonly ContainerVolume[] {
   return usesOf(holder).map((use) => volumeIn(workDir, use));
 }
@@ -162,7 +172,7 @@ function volumeIn(workDir: string, { containerPath, readOnly, volume }: VolumeUs
   return { source: volumeDirectory(workDir, volume), containerPath, readOnly };
 }
 
-/** What the task fetches to a place that a volume covers when it starts: it would never see the file. Throws MesoError LAUNCH_FAILED. */
+/** Throws LAUNCH_FAILED if a volume would hide a file that the task fetches. */
 export function refuseCoveredFiles({ executor, task }: Pick<LaunchRequest, 'executor' | 'task'>): void {
   const { command, container, resources } = executor ?? task;
   const asked = (container?.volumes ?? []).map(({ container_path }) => container_path);

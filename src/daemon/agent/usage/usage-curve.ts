@@ -1,16 +1,16 @@
 /**
- * What one container used over its life, in at most 120 points however long that is: when they are full, neighbours become one and the next
- * ones stand for twice the time. Pure.
+ * Stores a container's lifetime usage in at most 120 points. When it is full, adjacent points are merged and the span
+ * of each point doubles.
  */
 import type { UseReading } from '../oversubscription/gauges.js';
 
-/** Of the time since the one before. */
+/** The usage since the previous point. */
 export interface UsagePoint {
   /** Unix seconds. */
   readonly at: number;
-  /** Cores, on average; undefined: nothing was read before. */
+  /** Average number of cores used. Undefined for the first point. */
   readonly cpus: number | undefined;
-  /** The most that was seen; undefined: nobody counts it. */
+  /** Peak sampled memory. Undefined without memory accounting. */
   readonly memBytes: number | undefined;
 }
 
@@ -20,11 +20,11 @@ interface Reading extends UseReading {
 
 const MOST_POINTS = 120;
 const FIRST_SPAN_SECS = 2;
-/** Memory can rise and fall within a span. */
+/** Maximum interval between samples, to catch memory peaks within a long span. */
 const LONGEST_PAUSE_SECS = 10;
 
 export class UsageCurve {
-  /** Where it begins, then the end of each span. */
+  /** The first reading, followed by the last reading of each span. */
   #readings: Reading[] = [];
   #spanSecs = FIRST_SPAN_SECS;
 
@@ -62,7 +62,7 @@ export class UsageCurve {
   }
 }
 
-/** What is counted is that of the later one, the peak that of both. */
+/** Merges two readings into the later CPU counter and the higher memory value. */
 function joined(earlier: Reading, later: Reading): Reading {
   const memBytes = later.memBytes === undefined ? undefined : Math.max(earlier.memBytes ?? 0, later.memBytes);
   return { ...later, memBytes };

@@ -1,6 +1,6 @@
 /**
- * Looks at the containers of tasks and executors from time to time, so that somebody can see later what they used, also of one that has just
- * ended. In memory only: an agent that starts again begins anew.
+ * Samples task and executor containers periodically and retains their usage history, also after they exit. The history
+ * is in memory and is lost when the agent restarts.
  */
 import type { Clock } from '../../../base/clock.js';
 import type { Containerizer } from '../../../runtime/containerizer.js';
@@ -12,21 +12,21 @@ export interface UsageWatchOptions {
   readonly clock: Clock;
   readonly gauges: Pick<Gauges, 'readUse'>;
   readonly view: Pick<AgentView, 'frameworks'>;
-  /** Where the kernel does not count it for the container, as on machines with cgroups v1. */
+  /** The fallback for containers without cgroup v2 accounting, as on cgroup v1 hosts. */
   readonly usage: Containerizer['usage'];
 }
 
 const TURN_MS = 1_000;
-/** In one turn, each some 50 us; with more containers each has its turn less often. */
+/** Maximum samples per tick, at about 50 µs each. With more containers, each is sampled less often. */
 const MOST_LOOKS = 100;
-/** That may mean to go through all processes of the machine. */
+/** Maximum concurrent fallback queries, each of which may scan all host processes. */
 const MOST_ASKED = 3;
 const MOST_ENDED = 200;
 
 export class UsageWatch {
-  /** The one that was looked at last comes last. */
+  /** Running containers, least recently sampled first. */
   readonly #running = new Map<string, UsageCurve>();
-  /** The one that ended first comes first. */
+  /** Exited containers, oldest first. */
   readonly #ended = new Map<string, UsageCurve>();
   readonly #asked = new Set<string>();
   #timer: NodeJS.Timeout | undefined;
@@ -41,7 +41,7 @@ export class UsageWatch {
     clearInterval(this.#timer);
   }
 
-  /** Oldest first; none: it is not known. */
+  /** Returns the usage history, oldest first. Empty for an unknown container. */
   find(containerId: string): readonly UsagePoint[] {
     return (this.#running.get(containerId) ?? this.#ended.get(containerId))?.points ?? [];
   }
@@ -55,7 +55,7 @@ export class UsageWatch {
       const reading = gauges.readUse(programs.get(id) ?? 0, id);
       const isCounted = reading?.memBytes !== undefined;
       if (!isCounted && this.#asked.size === MOST_ASKED) continue;
-      // To the end of the row.
+      // Move the container to the back of the queue.
       this.#running.delete(id);
       this.#running.set(id, curve);
       if (isCounted) curve.add({ at, ...reading });
@@ -66,18 +66,18 @@ export class UsageWatch {
   async #ask(id: string, curve: UsageCurve): Promise<void> {
     if (this.#asked.has(id)) return;
     this.#asked.add(id);
-    // One that ends meanwhile has none.
+    // A container that exits meanwhile has no statistics.
     const found = await this.options.usage(id).catch(() => undefined);
     this.#asked.delete(id);
     if (found === undefined) return;
     const { cpus_system_time_secs: systemSecs, cpus_user_time_secs: userSecs, mem_total_bytes: memory } = found;
-    // Only what it may use is known of one that is about to end, or whose engine does not answer.
+    // Only limits are reported if the container is exiting or the Docker daemon is unresponsive.
     if (userSecs === undefined && memory === undefined) return;
     const memBytes = memory === undefined ? undefined : Number(memory);
     curve.add({ at: found.timestamp, cpuSecs: (userSecs ?? 0) + (systemSecs ?? 0), memBytes });
   }
 
-  /** Those that have waited longest. */
+  /** Returns the containers due for a sample, longest waiting first. */
   #due(at: number): readonly (readonly [string, UsageCurve])[] {
     const due: [string, UsageCurve][] = [];
     for (const one of this.#running) {
@@ -101,7 +101,7 @@ export class UsageWatch {
   }
 }
 
-/** Pids of the containers in which something runs, by id. */
+/** Returns the pids of running containers, by container id. */
 function programsOf({ frameworks }: Pick<AgentView, 'frameworks'>): ReadonlyMap<string, number> {
   const programs = new Map<string, number>();
   const add = ({ id, phase, pid }: ContainerView) => {

@@ -1,7 +1,9 @@
 /**
- * Runs the checks that the core asks for, a bounded number at a time: by HTTP and TCP from this process, commands in the container of
- * their task. Decides nothing about tasks. Invariant: until `close` each request is answered by exactly one `check-ended`, within its
- * time, which begins with its turn.
+ * Runs the checks that the core requests, with limited concurrency. HTTP and TCP checks run in this process, and
+ * commands in the task's container.
+ *
+ * Invariant: until `close`, each request produces exactly one `check-ended` within its timeout, which starts when it
+ * leaves the queue.
  */
 import type { Duplex } from 'node:stream';
 import { messageOf } from '../../../../base/error.js';
@@ -13,10 +15,13 @@ import { probeHttp } from './http-probe.js';
 import type { TaskNetwork } from './task-network.js';
 import { probeTcp } from './tcp-probe.js';
 
-/** A connection costs a descriptor, a command several processes. */
+/** Concurrency limits. A connection costs one descriptor, whereas a command costs several processes. */
 const MAX_CONNECTIONS = 1_024;
 const MAX_COMMANDS = 64;
-/** What waits that long for a dead server costs little, and must not keep the rest from its turn. */
+/**
+ * A check releases its slot after this time, because waiting for a dead server is cheap and must not block other
+ * checks.
+ */
 const LONG_MS = 5_000;
 
 export interface ChecksOptions {
@@ -46,7 +51,7 @@ export class Checks {
     else void this.#run(request, this.#connections, () => this.#connect(request));
   }
 
-  /** What is under way is cut off and not told: the end of an agent says nothing about its tasks. */
+  /** Aborts running checks without reporting them, because an agent shutdown implies nothing about task health. */
   close(): void {
     this.#isClosed = true;
     for (const socket of this.#sockets) socket.destroy(new Error('the agent is stopping'));
@@ -87,7 +92,7 @@ export class Checks {
   }
 }
 
-/** Any number passes for one until somebody connects there. */
+/** Whether the port is in range. Task validation accepts any number. */
 function isPort(port: number): boolean {
   return port > 0 && port < 65_536;
 }

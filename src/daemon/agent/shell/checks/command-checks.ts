@@ -1,8 +1,8 @@
 /**
- * Checks by a command: each run is a container that joins the one of its task, with the task's user and environment, and ends with it
- * at the latest. What it prints is kept until it has ended; the last line goes into the finding.
+ * Runs command checks. Each run joins the task's container, with the task's user and environment, and never outlives
+ * it. Its output is stored until it exits, and the last line goes into the result.
  *
- * Invariant: a run whose time is over is destroyed before it is told, so that of one check there is never more than one.
+ * Invariant: a timed-out run is destroyed before it is reported, so runs of one check never overlap.
  */
 import { mkdirSync } from 'node:fs';
 import { open, rm } from 'node:fs/promises';
@@ -23,27 +23,30 @@ import { notBegun, timedOut } from './findings.js';
 
 export interface CommandChecksOptions {
   readonly containerizer: Pick<Containerizer, 'launch' | 'destroy'>;
-  /** For what runs print; nobody else uses it. */
+  /** A directory used only for check output. */
   readonly directory: string;
-  /** Of the task itself. */
+  /** Returns the task's environment, user and working directory. */
   surroundings(request: CheckRequest): Pick<ContainerSpec, 'environment' | 'user' | 'workingDir'>;
 }
 
 interface Run {
   readonly containerId: string;
-  /** Where it prints. */
+  /** The directory for the run's output. */
   readonly logs: string;
-  /** Its command runs, or has. */
+  /** Whether the command has started. */
   hasBegun: boolean;
 }
 
 const SIGKILL = 9;
-/** A timer that fires so late had to wait for this process, and so had the end of the command: it has that time to be heard. */
+/**
+ * A timer more than `LATE_MS` late means that the event loop stalled, so the command's exit gets `HEARING_MS` more to
+ * arrive.
+ */
 const LATE_MS = 200;
 const HEARING_MS = 1_000;
-/** After that a process that the kernel cannot kill is waited for no more. */
+/** How long to wait for a process that the kernel cannot kill. */
 const DESTROY_DEADLINE_MS = 10_000;
-/** Of what a run prints. */
+/** Maximum number of bytes read from the end of a run's output. */
 const MAX_SAID_BYTES = 1_000;
 
 export class CommandChecks {
@@ -56,12 +59,12 @@ export class CommandChecks {
     this.#guests = new Guests(options.containerizer);
   }
 
-  /** Removes what runs of an earlier agent printed; they ended with it. Before the first run. */
+  /** Removes check output left by an earlier agent process. Call it before the first run. */
   async clean(): Promise<void> {
     await rm(this.#options.directory, { recursive: true, force: true }).catch(() => undefined);
   }
 
-  /** Returns false for a container that is none of these. */
+  /** Handles a container exit. Returns false if the container is not a check. */
   onTerminated(termination: ContainerTermination): boolean {
     return this.#guests.onTerminated(termination);
   }
@@ -73,13 +76,13 @@ export class CommandChecks {
     this.#running.add(containerId);
     const timer = new AbortController();
     try {
-      // Nobody but the agent gets below it: the directory of a run belongs to the user of the task.
+      // The parent is private to the agent, because the task's user owns each run's directory.
       mkdirSync(directory, { recursive: true, mode: 0o700 });
       const finding = this.#launch(request, command, run);
       const first = await Promise.race([finding, passed(request.timeoutMs, timer.signal)]);
       if (first !== undefined) return first;
       if (!run.hasBegun) {
-        // It never runs then.
+        // Destroying the container prevents the command from starting.
         await this.#options.containerizer.destroy(containerId);
         return notBegun(request.timeoutMs);
       }
@@ -94,7 +97,7 @@ export class CommandChecks {
     }
   }
 
-  /** Ends all that run; the next agent would do it otherwise. */
+  /** Destroys all running checks, which would otherwise be left to the next agent process. */
   async close(): Promise<void> {
     await Promise.allSettled([...this.#running].map((id) => this.#options.containerizer.destroy(id)));
   }
@@ -125,7 +128,10 @@ async function passed(timeoutMs: number, signal: AbortSignal): Promise<undefined
   if (performance.now() - dueMs > LATE_MS) await delay(HEARING_MS, undefined, { signal });
 }
 
-/** Whoever was killed by SIGKILL was not asked: the task is ending, or its memory was short. */
+/**
+ * Converts an exit into a check result. SIGKILL is inconclusive, because it means that the task is exiting or out of
+ * memory.
+ */
 async function findingOf({ waitStatus }: ContainerTermination, logs: string): Promise<CheckFinding> {
   if (waitStatus === undefined || (waitStatus & 0x7f) === SIGKILL)
     return { kind: 'unavailable', message: 'the command was killed' };
@@ -134,7 +140,7 @@ async function findingOf({ waitStatus }: ContainerTermination, logs: string): Pr
   return { kind: 'exited', exitCode, said: exitCode === 0 ? undefined : await lastLineIn(logs) };
 }
 
-/** What a failing check says of itself is on stderr, else on stdout. */
+/** Returns the last line of stderr, or of stdout if stderr is empty. */
 async function lastLineIn(logs: string): Promise<string | undefined> {
   for (const name of ['stderr', 'stdout']) {
     const line = await lastLineOf(join(logs, name)).catch(() => undefined);

@@ -1,6 +1,6 @@
 /**
- * One HTTP or HTTPS check: a GET on a connection of its own, read to its end. Certificates are not looked at. A redirect is followed
- * as long as it stays at the port that is checked: the agent asks nobody else because a task says so.
+ * Runs one HTTP or HTTPS check: a GET on a new connection, read to the end. Certificates are not verified. Only
+ * same-origin redirects are followed, so a task cannot make the agent contact other servers.
  */
 import type { IncomingMessage } from 'node:http';
 import { messageOf } from '../../../../base/error.js';
@@ -13,12 +13,12 @@ import type { TaskNetwork, TaskPort } from './task-network.js';
 
 export interface HttpTarget extends TaskPort {
   readonly scheme: 'http' | 'https';
-  /** Empty: the root. */
+  /** The request path. Empty means `/`. */
   readonly path: string;
 }
 
 const MAX_REDIRECTS = 50;
-/** Of an answer; one that never ends has answered all the same. */
+/** Reading stops at this size and the status code is used, so an endless response still has a result. */
 const MAX_BODY_BYTES = 1 << 20;
 
 export function probeHttp(network: TaskNetwork, target: HttpTarget, timeoutMs: number): Promise<CheckFinding> {
@@ -38,7 +38,7 @@ class HttpProbe {
   ) {}
 
   begin(timeoutMs: number): void {
-    // What came while this process stood still is looked at first.
+    // Process I/O that arrived during an event loop stall before timing out.
     const onLate = () => setImmediate(() => this.#end(timedOut('HTTP request', timeoutMs)));
     this.#timer = setTimeout(onLate, timerDelay(timeoutMs));
     this.#get(this.target.path);
@@ -83,7 +83,7 @@ class HttpProbe {
     answer.on('error', (error) => this.#end({ kind: 'failed', message: `HTTP answer cut off: ${messageOf(error)}` }));
   }
 
-  /** undefined: it leads elsewhere, and is the answer itself. */
+  /** Returns the path of a same-origin redirect. Otherwise returns undefined, and the redirect itself is the result. */
   #placeOf(location: string | undefined, path: string): string | undefined {
     const { host, port, scheme } = this.target;
     const origin = `${scheme}://${hostAndPort(host, port)}`;
@@ -92,7 +92,7 @@ class HttpProbe {
     return url.origin === new URL(origin).origin ? `${url.pathname}${url.search}` : undefined;
   }
 
-  /** Once; what comes later is too late. */
+  /** Completes the probe. Only the first result is used. */
   #end(finding: CheckFinding): void {
     this.#hasEnded = true;
     clearTimeout(this.#timer);
@@ -101,7 +101,7 @@ class HttpProbe {
   }
 }
 
-/** What stands in a request line: no fragment, and only visible ASCII. */
+/** Removes the fragment and percent-encodes everything except visible ASCII. */
 function requestPath(path: string): string {
   if (/^[!"$-~]+$/.test(path)) return path;
   const [place = ''] = path.split('#', 1);

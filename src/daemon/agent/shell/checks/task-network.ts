@@ -1,17 +1,17 @@
-/** How checks reach the ports of a task: in its own network, if it has one. */
+/** Connects checks to a task's ports, inside its network namespace if it has one. */
 import type { Duplex } from 'node:stream';
 import type { Containerizer } from '../../../../runtime/containerizer.js';
 
 export interface TaskPort {
-  /** Of the task. */
+  /** The task's container. */
   readonly containerId: string;
   readonly port: number;
-  /** Its own loopback address, by version 4 or 6 of IP. */
+  /** The task's IPv4 or IPv6 loopback address. */
   readonly host: '127.0.0.1' | '::1';
 }
 
 export interface TaskNetwork {
-  /** A connection on its way: it has an end, by `connect` or `error`, that its caller sets a deadline for. */
+  /** Returns a connecting socket, which emits `connect` or `error`. The caller must set a timeout. */
   connect(target: TaskPort): Duplex;
 }
 

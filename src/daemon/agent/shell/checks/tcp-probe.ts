@@ -1,4 +1,4 @@
-/** One TCP check: whether somebody takes connections there. */
+/** Runs one TCP check, which tests whether the port accepts connections. */
 import { messageOf } from '../../../../base/error.js';
 import { timerDelay } from '../../../../base/timer-delay.js';
 import type { CheckFinding } from '../../core/protocol.js';
@@ -13,7 +13,7 @@ export function probeTcp(network: TaskNetwork, target: TaskPort, timeoutMs: numb
       resolve(finding);
       socket.destroy();
     };
-    // What came while this process stood still is looked at first.
+    // Process I/O that arrived during an event loop stall before timing out.
     const onLate = () => setImmediate(() => end(timedOut('Connecting', timeoutMs)));
     const timer = setTimeout(onLate, timerDelay(timeoutMs));
     socket.once('connect', () => end({ kind: 'connected', succeeded: true }));
