@@ -1,6 +1,6 @@
 /**
- * The process of services as its master starts it: settings, credentials and orders come by the channel between them. Ends with its master, whatever
- * happened to that; what it cannot mend ends it, and the master starts it again.
+ * Entry point of the services subprocess of a master. Settings, credentials and commands arrive over IPC. It exits when
+ * the master does. It also exits on a fatal error, and the master then restarts it.
  */
 import { assert } from '../base/assert.js';
 import { MesoError, messageOf } from '../base/error.js';
@@ -17,7 +17,7 @@ import { createParts } from './parts.js';
 
 const RANK: Readonly<Record<LogLevel, number>> = { debug: 0, info: 1, warn: 2, error: 3, silent: 4 };
 
-/** Questions for tickets that wait, by their numbers. */
+/** Pending ticket requests by request number. */
 const tickets = new Map<number, (ticket: Shown | { readonly error: string }) => void>();
 const shownListeners = new Set<(next: OwnCertificate) => void>();
 let lastTicket = 0;
@@ -84,7 +84,7 @@ function fail(error: unknown): void {
   const { code, stack } = error as NodeJS.ErrnoException;
   const isOurs = !(error instanceof MesoError) || error.code === 'INTERNAL';
   const fields = { error: messageOf(error), code, stack: isOurs ? stack : undefined };
-  // Not before it has left.
+  // Exit only after the message has been sent.
   process.send?.({ kind: 'log', level: 'error', fields, message: 'services cannot go on' }, () => process.exit(1));
 }
 
@@ -115,7 +115,7 @@ function onShown(listener: (next: OwnCertificate) => void): () => void {
   return () => shownListeners.delete(listener);
 }
 
-/** The master writes: one log, one form, and people find it where they look. */
+/** Returns a logger that forwards to the master, so that operators find everything in one log and format. */
 function createChannelLogger(level: LogLevel, bound: object = { part: 'services' }): Logger {
   const log = (severity: Exclude<LogLevel, 'silent'>) => (fields: object, message: string) => {
     if (RANK[severity] >= RANK[level]) tell({ kind: 'log', level: severity, fields: { ...bound, ...fields }, message });

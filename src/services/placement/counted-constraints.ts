@@ -1,12 +1,13 @@
 /**
- * Constraints that depend on where the app's other instances are: UNIQUE, MAX_PER, GROUP_BY, and CLUSTER without a value. Each counts by value; the
- * counters of a pass begin with the instances that are placed, and equal a recount at any time.
+ * Constraints that depend on the app's other instances: UNIQUE, MAX_PER, GROUP_BY, and CLUSTER without a value. Each
+ * counts instances per field value. The counters start each pass from the placed instances, and always equal a full
+ * recount.
  */
 import type { Constraint } from '../spec/app-spec.js';
 import { isFixed } from './fixed-constraints.js';
 import { isSpread, Spread } from './spread.js';
 
-/** Values by field, as in `Place`. */
+/** An agent's value for each constraint field, as stored in `Place`. */
 export type Values = Readonly<Record<string, string>>;
 
 export interface Crowd {
@@ -64,7 +65,7 @@ class Counter {
   readonly field: string;
   readonly #counts = new Map<string, number>();
   readonly #accepts: (count: number) => boolean;
-  /** GROUP_BY: how many values have more than their even part. */
+  /** For GROUP_BY: the number of values that have more than their even share of instances. */
   #aboveShare = 0;
   readonly #share: number;
 
@@ -110,7 +111,7 @@ class Counter {
   }
 }
 
-/** 0: there is none. */
+/** Parses a non-negative integer. Returns 0 if `value` is not one. */
 function wholeNumber(value: string): number {
   return /^\d{1,9}$/.test(value.trim()) ? Number(value) : 0;
 }

@@ -1,4 +1,7 @@
-/** The disks of an offer while new volumes take from them. A volume lies on one disk; of a MOUNT disk it takes all. */
+/**
+ * Tracks an offer's remaining disk space as new volumes are allocated. Each volume is on one disk, and a MOUNT disk is
+ * always taken whole.
+ */
 import { present } from '../../base/assert.js';
 import { isReservedResource, milliOf, type OfferRoom } from '../../client/offer-room.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -8,7 +11,7 @@ import { isMetBy } from './fixed-constraints.js';
 const MILLI = 1000;
 const UNRESERVED = { reserved: false, unreserved: true };
 
-/** Beside that of the agent's work directory, which the room of the offer has. */
+/** A PATH or MOUNT disk. The root disk is tracked by `OfferRoom`. */
 interface Disk {
   readonly resource: mesos.Resource;
   readonly source: mesos.Resource_DiskInfo_Source;
@@ -22,7 +25,7 @@ interface Part {
 
 export class DiskRoom {
   readonly #room: OfferRoom;
-  /** Smallest first: large ones are left for who needs them. */
+  /** Sorted smallest first, so that large disks remain for large volumes. */
   readonly #disks: readonly Disk[];
 
   constructor(offered: readonly mesos.Resource[], room: OfferRoom) {
@@ -36,13 +39,13 @@ export class DiskRoom {
       .sort((a, b) => a.milli - b.milli);
   }
 
-  /** `sandbox`: thousandths of the root disk that the task needs beside them. */
+  /** Whether all volumes fit. `sandbox` is the task's other root disk requirement, in thousandths of a MB. */
   holds(volumes: readonly PersistentVolume[], sandbox: number): boolean {
     const ofRoot = volumes.reduce((sum, { size, type }) => sum + (type === 'root' ? size * MILLI : 0), sandbox);
     return ofRoot <= this.#room.free(UNRESERVED).disk && this.#choose(volumes) !== undefined;
   }
 
-  /** The disk for each of them, in their order. It is known to hold them. */
+  /** Allocates a disk resource for each volume, in order. The caller must have checked that they fit. */
   take(volumes: readonly PersistentVolume[]): readonly mesos.Resource[] {
     const parts = present(this.#choose(volumes), 'volumes that fit can be taken');
     return volumes.map(({ size }, i) => {
@@ -54,7 +57,10 @@ export class DiskRoom {
     });
   }
 
-  /** By their places in `volumes`, without those of the root disk. Who is hardest to please chooses first. */
+  /**
+   * Assigns disks to the non-root volumes, most constrained first. The result is keyed by index in `volumes`; undefined
+   * if one does not fit.
+   */
   #choose(volumes: readonly PersistentVolume[]): ReadonlyMap<number, Part> | undefined {
     const left = new Map(this.#disks.map((disk) => [disk, disk.milli]));
     const parts = new Map<number, Part>();

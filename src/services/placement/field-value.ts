@@ -1,8 +1,11 @@
-/** What constraints look at: name, domain and attributes of an agent, as the texts that Marathon compares. */
+/**
+ * Reads the agent fields that constraints use (hostname, fault domain, attributes), formatted as Marathon compares
+ * them.
+ */
 import { formatScalar } from '../../offers/resources/value-text.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 
-/** An agent, as its offers and the master tell of it. */
+/** The properties of an agent that constraints can refer to. */
 export interface Spot {
   readonly host: string;
   readonly region?: string | undefined;
@@ -15,7 +18,7 @@ export function spotOf({ attributes = [], domain, hostname }: mesos.Offer): Spot
   return { host: hostname, region: place?.region.name, zone: place?.zone.name, attributes };
 }
 
-/** undefined: the agent does not have it. */
+/** Returns the agent's value for `field`, or undefined if it has none. */
 export function fieldValue(spot: Spot, field: string): string | undefined {
   switch (field) {
     case 'hostname':
@@ -32,7 +35,7 @@ export function fieldValue(spot: Spot, field: string): string | undefined {
   }
 }
 
-/** Of those fields, what the agent has. */
+/** Returns the agent's values for `fields`, omitting those that it does not have. */
 export function valuesAt(spot: Spot, fields: readonly string[]): Readonly<Record<string, string>> {
   const values: Record<string, string> = {};
   for (const field of fields) {

@@ -1,6 +1,6 @@
 /**
- * Constraints that look at the agent alone: LIKE, UNLIKE, IS, and CLUSTER with a value. What was found for a value is kept for as long as the
- * constraint itself, so an app that waits asks each agent once. Patterns run in re2js, whose time grows with the text and not with the pattern.
+ * Constraints that depend only on the agent: LIKE, UNLIKE, IS, and CLUSTER with a value. Results are cached per value
+ * for the lifetime of the constraint. Patterns run in re2js, which matches in linear time.
  */
 import { formatScalar } from '../../offers/resources/value-text.js';
 import type { Constraint } from '../spec/app-spec.js';
@@ -21,7 +21,7 @@ export function isMet(constraint: Constraint, spot: Spot): boolean {
   return isMetBy(constraint, fieldValue(spot, constraint[0]));
 }
 
-/** What is not there is unlike anything, and else nothing. */
+/** Whether `value` satisfies the constraint. A missing value satisfies only UNLIKE. */
 export function isMetBy(constraint: Constraint, value: string | undefined): boolean {
   if (value === undefined) return constraint[1] === 'UNLIKE';
   let judge = judges.get(constraint);
@@ -39,7 +39,7 @@ function judgeOf([, operator, wanted = '']: Constraint): Judge {
   return (value) => matches(value) === (operator === 'LIKE');
 }
 
-/** 1 and 1.0 are the same. */
+/** Normalizes numbers, so that 1 equals 1.0. */
 function sameText(value: string): string {
   return NUMBER.test(value) ? formatScalar(Number(value)) : value;
 }

@@ -1,6 +1,6 @@
 /**
- * Instances that have volumes go where these are offered, before anybody else has a turn: nobody else can use what is reserved for them.
- * Constraints are not asked: data does not move.
+ * Places resident instances on the agents that offer their existing volumes. This runs first in a pass, because no
+ * other instance can use those reservations. Constraints are ignored, because data cannot move.
  */
 import { OfferRoom } from '../../client/offer-room.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -19,10 +19,10 @@ interface Home {
 }
 
 export class Homecoming {
-  /** By demand, of those of which somebody has not come home. */
+  /** Rejection reasons by demand id, for demands with an instance that could not be placed. */
   readonly rejects = new Map<string, readonly Reject[]>();
   readonly #input: PassInput;
-  /** By the ids of agent and instance. */
+  /** Offered reservations, keyed by "AGENT_ID INSTANCE_ID". */
   readonly #homes = new Map<string, Home>();
 
   constructor(offers: readonly OpenOffer[], input: PassInput) {
@@ -32,7 +32,7 @@ export class Homecoming {
         this.#homes.set(`${offer.agentId} ${instanceId}`, { offer, resources });
   }
 
-  /** undefined: it waits on. */
+  /** Places an instance on its reservation. Returns undefined if it must keep waiting. */
   place(demand: Demand, returning: ReturningTask): PlacedTask | undefined {
     const { at, offers, random } = this.#input;
     const { instanceId, taskId, home: before } = returning;
@@ -54,7 +54,10 @@ export class Homecoming {
   }
 }
 
-/** A task never starts without one of its volumes: it would take the empty directory for its data. */
+/**
+ * Whether the offer holds the entire reservation. A task that started without a volume would mistake the empty
+ * directory for its data.
+ */
 function isWhole({ resources }: Home, { spec }: Demand, { ports, volumes = [] }: Place): boolean {
   const ids = new Set(resources.filter(isVolume).map(({ disk }) => disk?.persistence?.id));
   const room = new OfferRoom(resources);

@@ -1,11 +1,11 @@
-/** Which ports of an agent an app needs, in the order in which it names its ports. */
+/** The host ports that an app needs, in the order of its declared ports. */
 import type { AppSpec, PortDefinition, PortMapping } from '../spec/app-spec.js';
 import { isOnHostNetwork } from '../spec/app-traits.js';
 
-/** A number: that one; undefined: any; null: none of the agent's. */
+/** A host port requirement: a specific number, undefined for any port, or null for no host port. */
 export type PortNeed = number | undefined | null;
 
-/** What an app says of its ports, whatever network it is in. */
+/** Returns the app's port definitions on the host network, or its port mappings otherwise. */
 export function declaredPortsOf(spec: AppSpec): readonly (PortDefinition | PortMapping)[] {
   return isOnHostNetwork(spec) ? spec.portDefinitions : (spec.container?.portMappings ?? []);
 }

@@ -1,4 +1,4 @@
-/** Takes from an offer what an instance needs, and makes its task. */
+/** Allocates an instance's resources from an offer and builds its task. */
 
 import { present } from '../../base/assert.js';
 import type { Place } from '../core/model.js';
@@ -11,7 +11,7 @@ import type { PassInput, PlacedTask } from './placement.js';
 import { shapeOf } from './shape.js';
 import { tasksOf } from './task-group.js';
 
-/** It is known to fit. */
+/** Places the app's next waiting instance on the offer. The caller must have checked that it fits. */
 export function launch({ demand, next }: Contender, offer: OpenOffer, values: Values, input: PassInput): PlacedTask {
   const { at, isRestingPort, random } = input;
   const { accepted, amounts, volumes } = shapeOf(demand.spec);

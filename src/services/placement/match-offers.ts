@@ -1,6 +1,7 @@
 /**
- * One pass: who waits gets places, offer by offer, in the order of their turns. An offer takes a fair part of all in each round, so work
- * spreads; rounds end when nothing more fits. What a pass leaves over fits into none of its offers, unless too much is under way.
+ * One placement pass: assigns waiting instances to offers in priority order. Each offer takes a fair share per round,
+ * which spreads the load, and rounds continue until nothing more fits. An instance is left over only if it fits no
+ * offer or a launch limit was reached.
  */
 
 import type { UnusedOffer } from '../core/view.js';
@@ -18,10 +19,12 @@ import { ShapeLine } from './shape-line.js';
 import { TurnQueue } from './turn-queue.js';
 
 const FEW = 100;
-/** Offers that are looked at in one slice, to say why none was taken. */
+/** Number of offers examined per slice when collecting rejection reasons. */
 const OFFERS_OF_A_SLICE = 500;
 
-/** In slices of some 50 us each on average; what the caller does between two of them changes nothing of the result. */
+/**
+ * Runs a placement pass in slices of about 50 µs each. What the caller does between slices does not affect the result.
+ */
 export function* matchInSlices(input: PassInput): Generator<undefined, PassResult, undefined> {
   const pass = new Pass(input);
   yield* pass.open();
@@ -37,15 +40,15 @@ class Pass {
   readonly #placed: PlacedTask[] = [];
   readonly #counters = new Map<string, CountedConstraints>();
   #homecoming: Homecoming | undefined;
-  /** Into which something may still go. */
+  /** Offers that may still fit an instance. */
   #open: readonly OpenOffer[] = [];
-  /** What the smallest shape needs. */
+  /** The minimum requirement for each resource across all waiting apps. */
   #least: Amounts = leastOf([]);
   #left = 0;
   #underWay: number;
-  /** Apps of which somebody waits. */
+  /** Number of apps that still have waiting instances. */
   #waitingApps = 0;
-  /** An app had too many under way. */
+  /** True if an app was skipped because of its per-app launch limit. */
   #hasHeldBack = false;
 
   constructor(input: PassInput) {
@@ -116,10 +119,10 @@ class Pass {
     return this.#left === 0 || this.#underWay >= this.#input.mostUnderWay;
   }
 
-  /** Whether another one may place more. */
+  /** Runs one round over all open offers. Returns whether another round may place more. */
   *round(): Generator<undefined, boolean, undefined> {
     const before = this.#placed.length;
-    // Few go to different agents; of many each ACCEPT takes some more.
+    // Spread a few instances over different agents. With many, put more into each ACCEPT.
     const share = this.#left / Math.max(1, this.#open.length);
     const most = Math.ceil(this.#left <= FEW ? share : 2 * share);
     const full = new Set<OpenOffer>();
@@ -132,7 +135,7 @@ class Pass {
     return !this.#isOver && this.#placed.length > before;
   }
 
-  /** Whether more may go there in another round. */
+  /** Places up to `most` instances on the offer. Returns whether it may take more in a later round. */
   #fill(offer: OpenOffer, most: number): boolean {
     const { cpus, mem } = offer.room.free();
     if (cpus < this.#least.cpus || mem < this.#least.mem) return false;
@@ -151,7 +154,10 @@ class Pass {
     return count > 0 || passedOver.size > 0;
   }
 
-  /** The line whose first has its turn: it is the first of all that fit. `passedOver`: lines of which some do not suit the offer. */
+  /**
+   * Returns the queue headed by the highest-priority app that fits the offer. Queues in which an app was skipped are
+   * added to `passedOver`.
+   */
   #nextFor(offer: OpenOffer, passedOver: Set<ShapeLine>): ShapeLine | undefined {
     for (;;) {
       const line = this.#lines.first;

@@ -1,4 +1,4 @@
-/** The first task of an instance with persistent volumes: all that it takes of the offer is reserved for it, and its volumes are made. */
+/** Reserves resources and creates volumes for the first task of a resident instance. */
 import { present } from '../../base/assert.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { uuidOf } from '../core/instance-id.js';
@@ -8,7 +8,7 @@ import type { OpenOffer } from './open-offer.js';
 import { type Reserver, reserve } from './reserved-resources.js';
 import type { TaskOrder } from './task-info.js';
 
-/** `order`: as if it had none. They are known to fit. */
+/** Builds the RESERVE and CREATE operations. `order` excludes the volumes, which must be known to fit. */
 export function newVolumes(order: TaskOrder, offer: OpenOffer, reserver: Reserver & { readonly instanceId: string }) {
   const { spec } = order.demand;
   const wanted = persistentVolumesOf(spec);

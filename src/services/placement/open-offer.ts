@@ -1,4 +1,4 @@
-/** An offer during a pass: what is left of it, and what its agent is like. */
+/** An offer during a placement pass: its remaining resources and its agent's properties. */
 
 import { type AcceptedResources, milliOf, OfferRoom } from '../../client/offer-room.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -16,31 +16,33 @@ export interface OpenOffer {
   readonly spot: Spot;
   readonly room: OfferRoom;
   readonly disks: DiskRoom;
-  /** What of it may be used at all, before anybody did. */
+  /** Whether the original offer contained reserved resources, unreserved resources, or both. */
   readonly kinds: AcceptedResources;
-  /** Its agent goes away, or may at any moment. */
+  /** True if the agent is draining or its maintenance is imminent. */
   readonly isLeaving: boolean;
-  /** Its agent goes away within a day, or all of its ports were in use until a moment ago. */
+  /**
+   * True if other offers are preferred: the agent has maintenance within a day, or all offered ports are in cooldown.
+   */
   readonly isLastChoice: boolean;
   readonly hasGpus: boolean;
-  /** Of Docker, beside what every agent makes containers with. */
+  /** True if the agent has Docker Engine in addition to the built-in containerizer. */
   readonly hasEngine: boolean;
   readonly lacksDockerSemantics: boolean;
-  /** Instances that this pass has put there. */
+  /** Number of instances placed on this offer in this pass. */
   taken: number;
 }
 
-/** A task that began so shortly before the end of its agent would have been better elsewhere. */
+/** No task is placed on an agent within this time before its maintenance. */
 const LEAVING_MS = 10 * 60_000;
 const LEAVING_SOON_MS = 24 * 60 * 60_000;
 const NS_PER_MS = 1e6;
 
-/** What an ended task leaves behind may come as an offer by itself. */
+/** An offer with at most this many ports may be just the resources of a task that recently exited. */
 const FEW_PORTS = 8;
 
 type Content = Pick<OpenOffer, 'disks' | 'hasGpus' | 'kinds' | 'room' | 'spot'>;
 
-/** An offer that waits for who comes next is read once; not when something was taken of it. */
+/** Cache of parsed offers, for those held across passes. An entry is dropped when resources are taken from it. */
 const contents = new WeakMap<mesos.Offer, Content>();
 
 export function openOffer(offer: mesos.Offer, { agents, at, isRestingPort }: PassInput): OpenOffer {
@@ -68,7 +70,7 @@ export function isAgentLeaving({ isDraining, unavailableAt }: AgentFacts, at: nu
   return isDraining || (unavailableAt !== undefined && unavailableAt <= at + LEAVING_MS);
 }
 
-/** Before something is taken of it. */
+/** Marks the offer as used. Call it before taking resources. */
 export function use(open: OpenOffer): void {
   contents.delete(open.offer);
   open.taken++;

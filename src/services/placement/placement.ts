@@ -1,4 +1,4 @@
-/** Which waiting instance goes into which offer: what the core asks of this folder. Pure. */
+/** Input and output types of a placement pass, which assigns waiting instances to offers. Pure. */
 
 import type { Random } from '../../base/random.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -9,20 +9,20 @@ import type { AppSpec } from '../spec/app-spec.js';
 import type { Values } from './counted-constraints.js';
 import type { Reserver } from './reserved-resources.js';
 
-/** Instances of one app, or runs of a job, that wait for the same. */
+/** Waiting instances of one app configuration, or a waiting job run. */
 export interface Demand {
-  /** Of the app or job. */
+  /** The app id or run id. */
   readonly id: string;
   readonly spec: AppSpec;
   /** `lastConfigChangeAt`; goes into the environment of the task. */
   readonly version: string;
-  /** Its group gives it its role; told to its tasks. */
+  /** True if the app's group enforces its role. Exposed in the task's environment. */
   readonly enforcesRole?: boolean | undefined;
-  /** Oldest first. */
+  /** The tasks to place, oldest first. */
   readonly waiting: readonly WaitingTask[];
-  /** Beside those: they have persistent volumes, and wait for these alone. */
+  /** Further waiting tasks that already have persistent volumes and can run only on those. */
   readonly returning?: readonly ReturningTask[] | undefined;
-  /** Agents that get none of `waiting`. */
+  /** Ids of agents on which `waiting` tasks must not be placed. */
   readonly shunned?: ReadonlySet<string> | undefined;
   /** Where the instances of this configuration are, without those in `departing`. Constraints count them. */
   readonly placed: readonly Place[];
@@ -30,7 +30,7 @@ export interface Demand {
   readonly departing?: readonly Place[] | undefined;
   /** The values of the agents over which GROUP_BY without a number spreads. Undefined means all usable agents. */
   readonly spreadOver?: readonly Values[] | undefined;
-  /** Between ACCEPT and RUNNING. */
+  /** Number of this demand's instances that are launching (between ACCEPT and TASK_RUNNING). */
   readonly underWay: number;
 }
 
@@ -38,36 +38,36 @@ export interface WaitingTask {
   readonly taskId: string;
   readonly instanceId: string;
   readonly since: number;
-  /** It had a task that was lost through no fault of its own: it goes first. */
+  /** True if the task replaces one lost to an external cause, which gives it priority. */
   readonly isReplacement: boolean;
-  /** For tasks that are none of an app: the environment that names them. */
+  /** Job runs only: environment variables that identify the run. */
   readonly extraEnv?: Readonly<Record<string, string>> | undefined;
   /** Labels of this task in addition to those of the spec. */
   readonly extraLabels?: readonly mesos.Label[] | undefined;
 }
 
 export interface ReturningTask extends WaitingTask {
-  /** Of the last task with its volumes. */
+  /** Placement of the last task that used these volumes. */
   readonly home: Place;
 }
 
 export interface PassInput {
   readonly offers: readonly mesos.Offer[];
   readonly demands: readonly Demand[];
-  /** By id: domains, maintenance, and the values that GROUP_BY spreads over. */
+  /** Agents by id, for fault domains, maintenance, and the values that GROUP_BY spreads over. */
   readonly agents: ReadonlyMap<string, AgentFacts>;
   readonly random: Random;
-  /** Unix ms. */
+  /** Time of the pass, in Unix ms. */
   readonly at: number;
-  /** Ports of an agent that were in use until a moment ago. */
+  /** Whether a host port was freed recently and should be avoided. */
   isRestingPort(agentId: string, port: number): boolean;
-  /** Of the master: who names none stays there. undefined: unknown, any will do. */
+  /** The master's region, to which apps without a region constraint are restricted. Undefined allows any region. */
   readonly region?: string | undefined;
-  /** Of all apps and jobs, also of those of which nobody waits; undefined: as the demands say. */
+  /** Number of launches in flight across all apps and jobs. Defaults to the sum over `demands`. */
   readonly underWay?: number | undefined;
-  /** How many may be between ACCEPT and RUNNING; half of them of one app while others wait. */
+  /** Maximum number of launches in flight. One app may use only half while other apps wait. */
   readonly mostUnderWay: number;
-  /** Needed where new persistent volumes are wanted. */
+  /** The identity for new reservations. Required if any demand needs new persistent volumes. */
   readonly reserver?: Reserver | undefined;
 }
 
@@ -78,21 +78,27 @@ export interface PlacedTask {
   readonly offerId: string;
   readonly place: Place;
   readonly task: mesos.TaskInfo;
-  /** Before its launch: they reserve, and make its volumes. */
+  /** RESERVE and CREATE operations that must precede the launch. */
   readonly operations?: readonly mesos.Offer_Operation[] | undefined;
-  /** Of one that returns to its volumes: by now an instance of another configuration may have its id. */
+  /**
+   * Configuration version, set for a task that reuses volumes. An instance of another configuration may have taken its
+   * id during the pass.
+   */
   readonly version?: string | undefined;
-  /** Of a pod: all its tasks, of which `task` is the first. */
+  /** Pods only: the task group, whose first task is `task`. */
   readonly group?: mesos.Offer_Operation_LaunchGroup | undefined;
 }
 
 export interface PassResult {
   readonly placed: readonly PlacedTask[];
-  /** Of which nothing was used, and nothing will be by those who wait now. Others may be kept until less is under way. */
+  /**
+   * Ids of untouched offers that no waiting instance can use. Other untouched offers may be held until fewer launches
+   * are in flight.
+   */
   readonly unused: readonly string[];
-  /** By demand, of those with instances left over. */
+  /** Rejection counts by demand id, for demands that still have waiting instances. */
   readonly rejects: ReadonlyMap<string, readonly Reject[]>;
-  /** The same: some of the offers that `rejects` counts. */
+  /** A sample of the offers counted in `rejects`, by demand id. */
   readonly examples?: ReadonlyMap<string, readonly UnusedOffer[]> | undefined;
   /** By demand and agent id: the values of agents that could take an instance, but were skipped because other agents have fewer. */
   readonly skippedForSpread?: ReadonlyMap<string, ReadonlyMap<string, Values>> | undefined;

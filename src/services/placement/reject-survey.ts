@@ -1,4 +1,7 @@
-/** Why instances still wait after a pass: for each offer the first reason, counted in Marathon's order. */
+/**
+ * Explains why instances remain unplaced after a pass, by counting each offer's first rejection reason in Marathon's
+ * order.
+ */
 import type { Reject, RejectReason, UnusedOffer } from '../core/view.js';
 import type { Contender } from './contender.js';
 import type { Values } from './counted-constraints.js';
@@ -7,7 +10,7 @@ import type { OpenOffer } from './open-offer.js';
 import type { PassInput } from './placement.js';
 import { reasonAgainst, type Shape, shapeOf } from './shape.js';
 
-/** As offers run through them: each sees what the one before has let pass. */
+/** The filters in order of application. Each sees only the offers that passed the previous ones. */
 const REASONS: readonly RejectReason[] = [
   'UnfulfilledRole',
   'UnfulfilledConstraint',
@@ -23,7 +26,7 @@ const REASONS: readonly RejectReason[] = [
 
 const NONE = Object.fromEntries(REASONS.map((reason) => [reason, 0])) as Record<RejectReason, number>;
 
-/** They are kept for each app that waits, and there may be ten thousand. */
+/** Maximum number of sample offers per waiting app. It is small because ten thousand apps may be waiting. */
 const MOST_EXAMPLES = 20;
 
 type Reasons = readonly (RejectReason | undefined)[];

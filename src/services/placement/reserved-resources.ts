@@ -1,6 +1,6 @@
 /**
- * What is reserved for one instance, as Marathon labels it, and the operations that make and unmake it. An operation is named after its
- * instance, so whoever takes over can ask what became of it.
+ * Per-instance reservations with Marathon's labels, and the operations that create and free them. Operation ids derive
+ * from the instance id, so the next scheduler can reconcile them.
  */
 import type * as mesos from '../../wire/gen/mesos.js';
 import { uuidOf } from '../core/instance-id.js';
@@ -11,14 +11,14 @@ const STEPS = ['reserve', 'create', 'unreserve'] as const;
 
 export type OperationStep = (typeof STEPS)[number];
 
-/** Who reserves. */
+/** The framework identity recorded in reservations. */
 export interface Reserver {
   readonly frameworkId: string;
-  /** Of the framework; undefined: it has none. */
+  /** The framework's principal, if it has one. */
   readonly principal?: string | undefined;
 }
 
-/** Of an offer: all that is reserved for one instance. */
+/** The resources in an offer that are reserved for one instance. */
 export interface Reserved {
   readonly frameworkId: string | undefined;
   readonly resources: mesos.Resource[];
@@ -28,7 +28,7 @@ export function isOfOneInstance(resource: mesos.Resource): boolean {
   return labelOf(resource, INSTANCE_LABEL) !== undefined;
 }
 
-/** By instance id. */
+/** Groups an offer's reserved resources by instance id. */
 export function reservedIn({ resources = [] }: mesos.Offer): ReadonlyMap<string, Reserved> {
   const found = new Map<string, Reserved>();
   for (const resource of resources) {
@@ -41,7 +41,7 @@ export function reservedIn({ resources = [] }: mesos.Offer): ReadonlyMap<string,
   return found;
 }
 
-/** In either format of resources. */
+/** Reads a reservation label, in either the legacy or the refined reservation format. */
 function labelOf({ reservation, reservations }: mesos.Resource, name: string): string | undefined {
   return (reservations?.at(-1) ?? reservation)?.labels?.labels?.find(({ key }) => key === name)?.value;
 }
@@ -54,13 +54,16 @@ export function operationIdOf(step: OperationStep, instanceId: string): string {
   return `${step}.${uuidOf(instanceId)}`;
 }
 
-/** undefined: none of ours. */
+/** Returns undefined if `operationIdOf` did not produce this id. */
 export function parseOperationId(id: string): { readonly step: OperationStep; readonly uuid: string } | undefined {
   const step = STEPS.find((name) => id.startsWith(`${name}.`));
   return step && { step, uuid: id.slice(step.length + 1) };
 }
 
-/** `unreserved`: what a task is to have, its volumes among it. Returns the same as it is after the operations. */
+/**
+ * Builds RESERVE and CREATE for a task's resources, including its volumes. Also returns the resources in their reserved
+ * form.
+ */
 export function reserve(
   unreserved: readonly mesos.Resource[],
   { frameworkId, instanceId, principal, role }: Reserver & { readonly instanceId: string; readonly role: string },
@@ -85,7 +88,10 @@ export function reserve(
   };
 }
 
-/** Deletes the data of volumes among them. `id`: of the last operation, for who wants to hear of its end. */
+/**
+ * Builds DESTROY for any volumes, which deletes their data, followed by UNRESERVE. Pass `id` to get status updates for
+ * the UNRESERVE.
+ */
 export function unreserve(resources: readonly mesos.Resource[], id?: string): readonly mesos.Offer_Operation[] {
   const volumes = resources.filter(isVolume);
   const last: mesos.Offer_Operation = {
@@ -96,7 +102,7 @@ export function unreserve(resources: readonly mesos.Resource[], id?: string): re
   return volumes.length === 0 ? [last] : [{ type: 'DESTROY', destroy: { volumes } }, last];
 }
 
-/** The disk that it is made of. */
+/** Returns the plain disk resource underneath a volume. */
 function withoutVolume({ disk, ...resource }: mesos.Resource): mesos.Resource {
   return disk?.source === undefined ? resource : { ...resource, disk: { source: disk.source } };
 }

@@ -1,6 +1,6 @@
 /**
- * Service ports: a number in the whole cluster by which load balancers know a port of an app. Where the app names none it gets one from 10000
- * to 20000 that nobody has, and keeps it.
+ * Assigns service ports, the cluster-wide numbers by which load balancers identify an app's ports. An unspecified one
+ * gets a free number from 10000 to 20000, and keeps it across updates.
  */
 import type { Random } from '../../base/random.js';
 import { type Rejection, reject } from '../../base/rejection.js';
@@ -13,23 +13,25 @@ const LAST = 20_000;
 
 export type TakenPorts = Pick<ReadonlySet<number>, 'has'>;
 
-/** Of an app, in the order of its ports; 0: it has none yet. */
+/** Returns the app's service ports in declaration order; 0 means not assigned yet. */
 export function servicePortsOf(spec: AppSpec): readonly number[] {
   return declaredPortsOf(spec).map(servicePortOf);
 }
 
-/** `previous`: the app as it was. `taken`: by other apps. */
+/**
+ * Assigns the missing service ports, reusing those of the `previous` definition. `taken` holds the ports of other apps.
+ */
 export function giveServicePorts(
   spec: AppSpec,
   previous: AppSpec | undefined,
   taken: TakenPorts,
   random: Random,
 ): AppSpec | Rejection {
-  // Its JSON has no place for them.
+  // Pod definitions have no service ports.
   if (spec.pod !== undefined) return spec;
   const declared = declaredPortsOf(spec);
   const missing = declared.filter((port) => servicePortOf(port) === 0).length;
-  // With `requirePorts` a number would be asked of the agent as well, and hardly any offers these.
+  // With `requirePorts`, the assigned number would also be required as a host port, and few agents offer that range.
   if (missing === 0 || (spec.requirePorts && isOnHostNetwork(spec))) return spec;
   const own = new Set(servicePortsOf(spec));
   const isFree = (port: number) => !own.has(port) && !taken.has(port);

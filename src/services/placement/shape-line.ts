@@ -1,4 +1,4 @@
-/** Apps that need the same, in the order of their turns. Lines have turns, too: that of their first. */
+/** A priority queue of apps with the same resource profile. Queues are ordered by their first app. */
 import type { Contender } from './contender.js';
 import type { Shape } from './shape.js';
 import { type Turn, TurnQueue } from './turn-queue.js';

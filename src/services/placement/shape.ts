@@ -1,6 +1,6 @@
 /**
- * What instances of many apps need alike: an offer that is too small for one is too small for all of them, so ten thousand that wait are some
- * hundred comparisons an offer.
+ * Resource profiles: placement requirements that many apps share. An offer that is too small for a profile is too small
+ * for all its apps, so ten thousand waiting apps need only a few hundred comparisons per offer.
  */
 
 import type { AcceptedResources } from '../../client/offer-room.js';
@@ -13,7 +13,7 @@ import { isFixed, isMet } from './fixed-constraints.js';
 import { portNeedsOf } from './host-ports.js';
 import type { OpenOffer } from './open-offer.js';
 
-/** Thousandths. */
+/** Scalar resource amounts, in thousandths of their unit. */
 export interface Amounts {
   readonly cpus: number;
   readonly mem: number;
@@ -22,20 +22,20 @@ export interface Amounts {
 }
 
 export interface Shape {
-  /** Equal for equal needs. */
+  /** Identifies the profile. Apps with equal requirements have equal keys. */
   readonly key: string;
   readonly role: string;
   readonly accepted: AcceptedResources;
   readonly amounts: Amounts;
-  /** To be made, beside `amounts.disk`. */
+  /** Persistent volumes to create, in addition to `amounts.disk`. */
   readonly volumes: readonly PersistentVolume[];
   readonly anyPorts: number;
   readonly namedPorts: readonly number[];
   readonly fixed: readonly Constraint[];
-  /** It says itself in which region it runs; others stay in that of the master. */
+  /** True if the app has a region or zone constraint. Other apps run only in the master's region. */
   readonly namesRegion: boolean;
   readonly mayWasteGpus: boolean;
-  /** Of Docker. */
+  /** True if the app requires Docker Engine. */
   readonly needsEngine: boolean;
   /** What an agent that lacks Docker semantics needs to run the app. Undefined if it can run the app as it is. */
   readonly olderAgentNeeds: 'engine' | 'upgrade' | undefined;
@@ -60,7 +60,7 @@ function makeShape(spec: AppSpec): Shape {
   const shape = {
     role: spec.role,
     accepted: {
-      // What is reserved for a role cannot be reserved for it again.
+      // Resources already reserved for a role cannot be reserved for it again.
       reserved: volumes.length === 0 && (roles?.some((role) => role !== '*') ?? true),
       unreserved: roles?.includes('*') ?? true,
     },
@@ -87,14 +87,16 @@ function olderAgentNeedsOf(spec: AppSpec): Shape['olderAgentNeeds'] {
   return mayUseEngine(spec) ? 'engine' : 'upgrade';
 }
 
-/** Who has less than that of anything has nothing for any of them. */
+/** Returns the minimum of each resource across `shapes`. An offer below any minimum fits none of them. */
 export function leastOf(shapes: readonly Shape[]): Amounts {
   const least = (name: keyof Amounts) =>
     shapes.reduce((min, { amounts }) => Math.min(min, amounts[name]), Number.POSITIVE_INFINITY);
   return { cpus: least('cpus'), mem: least('mem'), disk: least('disk'), gpus: least('gpus') };
 }
 
-/** Whether an instance fits into what is left, but for where others of its app are. */
+/**
+ * Whether an instance fits the offer's remaining resources. Constraints that depend on other instances are not checked.
+ */
 export function fits(shape: Shape, offer: OpenOffer, region: string | undefined): boolean {
   const free = offer.room.free(shape.accepted);
   return (
@@ -112,7 +114,7 @@ export function mayRunOn(shape: Shape, spot: Spot, agent: ContainerSupport, regi
   return shape.fixed.length === 0 || shape.fixed.every((constraint) => isMet(constraint, spot));
 }
 
-/** The first in Marathon's order; undefined: it fits. */
+/** Returns the first reason to reject the offer, in Marathon's order, or undefined if it fits. */
 export function reasonAgainst(shape: Shape, offer: OpenOffer, region: string | undefined): RejectReason | undefined {
   const { accepted, amounts, namedPorts, volumes } = shape;
   const { kinds, room, spot } = offer;

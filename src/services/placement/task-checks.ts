@@ -1,10 +1,13 @@
-/** Checks that the agent makes: one health check that may end the task, and one that only tells. */
+/**
+ * Builds the checks that the agent runs: a health check, which can kill the task, and a general check, which only
+ * reports.
+ */
 import type * as mesos from '../../wire/gen/mesos.js';
 import { delegatedCheckOf, hasSchedulerProtocol } from '../core/check-targets.js';
 import type { AppCheck, AppSpec, HealthCheck } from '../spec/app-spec.js';
 import type { TaskPort } from './task-ports.js';
 
-/** To agents 0 would mean the first failure. */
+/** The failure threshold for "never kill". An agent would read 0 as "kill at the first failure". */
 const NEVER = 2 ** 32 - 1;
 
 export function agentHealthCheckOf(spec: AppSpec, ports: readonly TaskPort[]): mesos.HealthCheck | undefined {
@@ -63,7 +66,7 @@ export function checkCommandOf({ argv, shell, value }: Readonly<Record<string, u
   return { shell: true, value: String(shell ?? value ?? '') };
 }
 
-/** Where the program listens: the agent asks from within its network. */
+/** Returns the port that the program listens on, because the agent probes from inside the task's network. */
 function portOf(
   { port, portIndex = 0 }: { readonly port?: number | undefined; readonly portIndex?: number | undefined },
   ports: readonly TaskPort[],

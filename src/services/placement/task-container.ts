@@ -1,11 +1,14 @@
-/** The container of a task: image, volumes, networks. What agents do not support is refused before (`../spec`). */
+/**
+ * Builds a task's ContainerInfo: image, volumes and networks. Validation (`../spec`) has already rejected unsupported
+ * settings.
+ */
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { AppNetwork, AppSpec, AppVolume, ExternalVolume, PortMapping } from '../spec/app-spec.js';
 import { isOnHostNetwork } from '../spec/app-traits.js';
 import { parametersOf } from './task-image.js';
 import type { TaskPort } from './task-ports.js';
 
-/** The agents' own network, for what Marathon calls container/bridge. */
+/** Name of the agents' built-in network, used for Marathon's `container/bridge` mode. */
 const BRIDGE = 'bridge';
 const DRIVER_PREFIX = 'dvdi/';
 
@@ -16,8 +19,8 @@ interface ContainerSurroundings {
 }
 
 /**
- * undefined: it sees its agent as it is. Type DOCKER is what Marathon takes a container for that names none, so it means the engine only where there is
- * one: every agent runs images by itself.
+ * Returns the task's ContainerInfo, or undefined if it needs none. DOCKER is Marathon's default type, so it selects
+ * Docker Engine only on agents that have one; others use the built-in containerizer.
  */
 export function containerOf(
   spec: AppSpec,
@@ -25,7 +28,7 @@ export function containerOf(
 ): mesos.ContainerInfo | undefined {
   const { container, tty } = spec;
   if (container === undefined && isOnHostNetwork(spec) && tty !== true) return undefined;
-  // Persistent ones are among its resources.
+  // Persistent volumes are passed as resources instead.
   const volumes = (container?.volumes ?? []).filter((volume) => !('persistent' in volume)).map(volumeOf);
   const common: Partial<mesos.ContainerInfo> = {
     ...(volumes.length === 0 ? {} : { volumes }),

@@ -1,6 +1,6 @@
 /**
- * The variables that a task finds, named as Marathon names them: what it is, where its ports are, and what its app says, which wins. What is the
- * same for all tasks of a version is made once.
+ * Builds a task's environment with Marathon's variable names: identity, ports, and the app's own variables, which take
+ * precedence. The part shared by all tasks of a version is cached.
  */
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { AppSpec } from '../spec/app-spec.js';
@@ -13,7 +13,7 @@ export interface NamedTask {
   readonly taskId: string;
   readonly host: string;
   readonly ports: readonly TaskPort[];
-  /** Its group gives it its role. */
+  /** True if the app's group enforces its role. */
   readonly enforcesRole?: boolean | undefined;
   /** Variables of a job run. They replace Marathon's variables of the same name. */
   readonly extraEnv?: Readonly<Record<string, string>> | undefined;
@@ -90,7 +90,7 @@ export function labelVariables(all: AppSpec['labels']): Record<string, string> {
   };
 }
 
-/** As scripts of Marathon's users know them: 128.0. */
+/** Formats a number as Marathon does, such as "128.0", which users' scripts expect. */
 export function asDouble(value: number): string {
   return Number.isInteger(value) ? value.toFixed(1) : String(value);
 }

@@ -1,6 +1,6 @@
 /**
- * The tasks that an instance of a pod becomes, one for each container, and the agent's own executor around them. That has the network, the ports,
- * the persistent volumes and the sandbox that they share; each task is made as that of an app, then told what it is part of.
+ * Builds a pod instance's task group: one task per container, under the default executor. The executor owns the shared
+ * network, ports, persistent volumes and sandbox. Each task is built like an app's task and then adjusted for the pod.
  */
 import { present } from '../../base/assert.js';
 import { OfferRoom } from '../../client/offer-room.js';
@@ -24,20 +24,20 @@ interface Group {
   readonly order: TaskOrder;
   readonly pod: PodSpec;
   readonly name: TaskName;
-  /** Of all containers. */
+  /** The ports of all containers. */
   readonly ports: readonly TaskPort[];
-  /** What is left of the resources of the order. */
+  /** The instance's resources that are not yet assigned to a task or the executor. */
   readonly room: OfferRoom;
 }
 
-/** Of an app or a pod. */
+/** Builds an app's task or a pod's task group. */
 export function tasksOf(order: TaskOrder): Pick<PlacedTask, 'group' | 'task'> {
   const { pod } = order.demand.spec;
   const group = pod && taskGroup(order, pod);
   return { group, task: group?.task_group.tasks?.[0] ?? taskInfo(order) };
 }
 
-/** The order has the resources of the whole. */
+/** Builds a pod's LAUNCH_GROUP. `order.resources` covers the whole pod. */
 export function taskGroup(order: TaskOrder, pod: PodSpec): mesos.Offer_Operation_LaunchGroup {
   const { demand, place, random, resources, waiting } = order;
   const group: Group = {
@@ -105,7 +105,7 @@ function take(room: OfferRoom, { cpus, disk, gpus, mem }: PodResources): mesos.R
   return present(room.takeScalars(amounts), 'the whole is the sum of its parts');
 }
 
-/** A task that names a network would have one of its own. */
+/** Adapts a container to its pod. Networks are removed, because a task that names one would not share the pod's. */
 function inPod({ network_infos: _, ...container }: mesos.ContainerInfo, pod: PodSpec, own: PodContainer) {
   const volumes = own.volumeMounts.map((mount) => volumeOf(mount, pod));
   return {
@@ -123,7 +123,10 @@ function volumeOf({ mountPath, name, readOnly }: VolumeMount, { volumes }: PodSp
   return { ...mount, source: { type: 'SANDBOX_PATH', sandbox_path: { type: 'PARENT', path } } };
 }
 
-/** In Marathon's order: later ones win, so unlike an app a pod cannot set those that tell what it is. */
+/**
+ * Returns a container's environment in Marathon's order, where later entries win. Unlike an app, a pod cannot override
+ * the identity variables.
+ */
 function variablesOf({ name, order, ports }: Group, own: PodContainer, taskId: string): AppSpec['env'] {
   const { enforcesRole, spec, version } = order.demand;
   const { cpus, disk, gpus, mem } = own.resources;
@@ -146,7 +149,7 @@ function variablesOf({ name, order, ports }: Group, own: PodContainer, taskId: s
   };
 }
 
-/** Each container is told of the endpoints of all. */
+/** Returns the endpoint variables. Every container gets those of the whole pod. */
 function endpointVariables(ports: readonly TaskPort[], isHost: boolean): Record<string, string> {
   const variables: Record<string, string> = {};
   for (const { declared, hostPort, ownPort } of ports) {

@@ -1,4 +1,4 @@
-/** The task that an instance becomes: what its agent is told, and what load balancers and DNS read of it. */
+/** Builds an instance's TaskInfo, including the discovery information for load balancers and DNS. */
 import type { Random } from '../../base/random.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { Place } from '../core/model.js';
@@ -22,7 +22,7 @@ export interface TaskOrder extends ContainerSupport {
 }
 
 const NS_PER_S = 1e9;
-/** Of Marathon: runs the command itself. */
+/** Marathon's name for the built-in command executor. */
 const COMMAND_EXECUTOR = '//cmd';
 
 export function taskInfo(order: TaskOrder): mesos.TaskInfo {
@@ -64,7 +64,7 @@ function commandOf(spec: AppSpec, environment: mesos.Environment, user: string |
   const command: mesos.CommandInfo = { environment, shell: args === undefined && cmd !== undefined };
   if (args !== undefined) {
     command.arguments = [...args];
-    // An image has a program that takes them; without one the first of them is the program.
+    // With an image, the arguments go to its entrypoint. Without one, the first argument is the program.
     if (container?.docker === undefined && args[0] !== undefined) command.value = args[0];
   } else if (cmd !== undefined) command.value = cmd;
   if (user !== undefined) command.user = user;
@@ -76,7 +76,7 @@ function commandOf(spec: AppSpec, environment: mesos.Environment, user: string |
   return command;
 }
 
-/** A program among the files of the task that runs it by itself. */
+/** Builds the ExecutorInfo of a custom executor, a program among the task's files. */
 function executorOf(
   { args = [], cmd = args.join(' '), executor }: AppSpec,
   taskId: string,
@@ -111,7 +111,9 @@ function discoveryOf(spec: AppSpec, name: string, ports: readonly TaskPort[]): m
   return { visibility: 'FRAMEWORK', name, ports: { ports: found } };
 }
 
-/** Where a port is to be found: once on the agent, else once in each network that leads to it. */
+/**
+ * Returns a port's discovery labels: one set for a host port, or otherwise one per container network that exposes it.
+ */
 function scopesOf(spec: AppSpec, { declared, hostPort }: TaskPort): readonly Readonly<Record<string, string>>[] {
   if (isOnHostNetwork(spec)) return [{}];
   if (hostPort !== undefined) return [{ 'network-scope': 'host' }];

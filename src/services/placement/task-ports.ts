@@ -1,4 +1,4 @@
-/** The ports of one task, as its program, its container and others are told of them. */
+/** Resolves a task's ports for its environment, container and discovery information. */
 import type { Random } from '../../base/random.js';
 import type { AppSpec, PortDefinition, PortMapping } from '../spec/app-spec.js';
 import { isOnHostNetwork } from '../spec/app-traits.js';
@@ -6,11 +6,11 @@ import { declaredPortsOf } from './host-ports.js';
 
 export interface TaskPort {
   readonly declared: PortDefinition | PortMapping;
-  /** What its definition calls it; 0: whatever it gets. */
+  /** The port number in the definition; 0 means dynamic. */
   readonly wanted: number;
-  /** Of the agent; undefined: none of them leads to it. */
+  /** The assigned host port, or undefined if there is none. */
   readonly hostPort?: number | undefined;
-  /** Where the program listens: the same as `hostPort` without a network of its own. */
+  /** The port that the program listens on. Equal to `hostPort` on the host network. */
   readonly ownPort: number;
   readonly protocols: readonly ('tcp' | 'udp')[];
 }
@@ -18,7 +18,7 @@ export interface TaskPort {
 const FIRST_FREE = 1025;
 const LAST = 65_535;
 
-/** `hostPorts`: in the order of the app's ports, null: none. */
+/** Resolves the ports. `hostPorts` follows the order of the app's ports, with null for no host port. */
 export function taskPortsOf(spec: AppSpec, hostPorts: readonly (number | null)[], random: Random): readonly TaskPort[] {
   const declared = declaredPortsOf(spec);
   const used = new Set<number>(hostPorts.filter((port) => port !== null));

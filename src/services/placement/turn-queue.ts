@@ -1,4 +1,4 @@
-/** Who comes first, as a binary heap. One that does not suit is set aside, and taken back for the next offer. */
+/** A binary-heap priority queue whose items can be set aside for one offer and restored for the next. */
 export interface Turn<Self> {
   isBefore(other: Self): boolean;
 }
@@ -16,7 +16,7 @@ export class TurnQueue<Item extends Turn<Item>> {
     if (first !== undefined) this.setAside(first);
   }
 
-  /** One that is not here. */
+  /** Sets aside an item that is not in the heap. */
   setAside(item: Item): void {
     this.#aside.push(item);
   }
@@ -32,7 +32,7 @@ export class TurnQueue<Item extends Turn<Item>> {
     this.#rise(item, this.#heap.length);
   }
 
-  /** It has become earlier than it was; nothing happens to one that is not here. */
+  /** Restores heap order after an item's priority has increased. Ignores items that are not in the heap. */
   raise(item: Item): void {
     const at = this.#heap.indexOf(item);
     if (at >= 0) this.#rise(item, at);

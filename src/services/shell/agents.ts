@@ -1,6 +1,6 @@
 /**
- * The agents of the cluster as the leader sees them, told to the core: all of them after each connection, then what changes. When their machines go
- * into maintenance is asked for now and then: no stream tells it, and it is planned well before.
+ * Feeds the leading master's agent list to the core: a snapshot after each connection, then changes. The maintenance
+ * schedule is polled, because it has no event stream and is planned well ahead.
  */
 import { messageOf } from '../../base/error.js';
 import { systemClock } from '../../base/system/clock.js';
@@ -20,7 +20,7 @@ export interface AgentsOptions {
   post(event: ServicesEvent): void;
 }
 
-/** An operator wants them empty, or to get nothing more. */
+/** Agent states in which an operator wants no new tasks placed there. */
 const LEFT_ALONE: ReadonlySet<extension.Agent_State> = new Set(['DRAINING', 'DRAINED', 'DEACTIVATED']);
 const AWAY: ReadonlySet<extension.Agent_State> = new Set(['DISCONNECTED', 'UNREACHABLE', 'RECOVERED']);
 const SCHEDULE_INTERVAL_MS = 15_000;
@@ -33,16 +33,16 @@ interface Known {
 export class Agents {
   readonly #options: AgentsOptions;
   readonly #known = new Map<string, Known>();
-  /** Unix ms, by machine. */
+  /** Start of the next maintenance window by machine, in Unix ms. */
   #windows: ReadonlyMap<string, number> = new Map();
-  /** Of a picture that is not complete yet. */
+  /** The agents received so far in an incomplete snapshot. */
   #picture: extension.Agent[] | undefined;
 
   constructor(options: AgentsOptions) {
     this.#options = options;
   }
 
-  /** Until the signal; rejects where the masters do not let us see them. */
+  /** Runs until the signal aborts. Rejects if the masters deny access to the agents. */
   async run(): Promise<void> {
     await Promise.race([this.#follow(), this.#askForMaintenance()]);
   }
@@ -138,7 +138,10 @@ export class Agents {
     };
   }
 
-  /** What the name of a machine leaves out fits any. */
+  /**
+   * Returns the start of the agent's next maintenance. A machine id without a hostname or IP matches any value of that
+   * field.
+   */
   #unavailableAt({ hostname, ip }: extension.Agent): number | undefined {
     if (this.#windows.size === 0) return undefined;
     for (const id of [{ hostname, ip }, { hostname }, { ip }]) {
@@ -149,7 +152,7 @@ export class Agents {
   }
 }
 
-/** The next one of each machine; those that are over do not count. */
+/** Returns the start of each machine's next maintenance window, ignoring windows that have ended. */
 function windowsOf({ windows = [] }: maintenance.Schedule = {}, nowMs: number): ReadonlyMap<string, number> {
   const starts = new Map<string, number>();
   for (const { machine_ids: machines = [], unavailability } of windows) {

@@ -1,7 +1,7 @@
 /**
- * Where requests wait for what the core says to them, and listeners hear what happens.
+ * Connects HTTP routes to the core: submits requests, returns their results, and distributes events to listeners.
  *
- * Invariant: every request is answered, by the core, or by an error when the term ends.
+ * Invariant: every request completes, with the core's result or with an error when the term ends.
  */
 import { MesoError } from '../../base/error.js';
 import type { ChangeNote } from '../core/model.js';
@@ -22,7 +22,7 @@ export interface DeskOptions {
   readonly machine: { readonly view: ServicesView; readonly jobs: JobsView };
   /** Undefined for a core whose records are not stored. */
   readonly store?: Pick<TermStore, 'addReceipt' | 'findReceipt' | 'space' | 'whenDurable'> | undefined;
-  /** undefined: the masters take any. */
+  /** Returns the masters' `--roles`, or undefined if any role is allowed. */
   listedRoles(): ReadonlySet<string> | undefined;
   post(event: ServicesEvent): void;
 }
@@ -33,7 +33,7 @@ interface Waiting {
   reject(error: MesoError): void;
 }
 
-/** More would only wait for the store. */
+/** Maximum number of pending requests. More would only queue behind the store. */
 const MAX_WAITING = 10_000;
 /** The answers after which nothing has changed. */
 const UNCHANGED: ReadonlySet<(Answer | JobAnswer)['type']> = new Set([

@@ -1,8 +1,9 @@
 /**
- * Drives the services core: what it wants durable is written, all of a step at once, and what waits for that is done after it.
+ * Drives the services core: writes each step's records atomically, then performs the effects that wait for that write.
  *
- * Invariants: `now` is done in the turn of its step; `afterPersist` keeps its order over all steps; after `stop`, and after a write that
- * failed, nothing is done any more. Answers are handed over in their step, and HTTP holds the replies back until the step is durable.
+ * Invariants: `now` effects run in the same tick as their step. `afterPersist` effects keep their order across steps.
+ * No effect runs after `stop` or a failed write. Request results are delivered in their step, and the HTTP layer delays
+ * the response until the step is durable.
  */
 import type { Clock } from '../../base/clock.js';
 import type { Core } from '../../base/core.js';
@@ -13,7 +14,7 @@ import type { KeyChanges } from '../store/value-parts.js';
 import type { StoreWriter } from './store-writer.js';
 
 export type AnswerEffect = Extract<ServicesEffect, { readonly kind: 'answer' | 'job-answer' }>;
-/** What the shell does by itself. */
+/** All effects except store writes and request results. */
 export type ShellEffect = Exclude<ServicesEffect, RecordChange | AnswerEffect>;
 
 export interface EventLoopOptions {
@@ -25,11 +26,11 @@ export interface EventLoopOptions {
   answer(effect: AnswerEffect): Promise<KeyChanges> | undefined;
   /** Performs one effect, synchronously. */
   perform(effect: ShellEffect): void;
-  /** Called once: a core that throws is a bug of ours. */
+  /** Called once if the core throws, which indicates a bug. */
   onFatal(error: unknown): void;
 }
 
-/** Of one step, so that it stays short. */
+/** Maximum number of events per step, to keep steps short. */
 const MAX_STEP_EVENTS = 64;
 
 export class EventLoop {
@@ -69,7 +70,7 @@ export class EventLoop {
       else (effect.type === 'now' ? now : later).push(effect);
     }
     const receipts = answers.flatMap((effect) => this.#options.answer(effect) ?? []);
-    // The store gets its work first: it takes longest.
+    // Start the store write first, because it takes longest.
     if (changes.length > 0 || receipts.length > 0 || (later.length > 0 && writer.isBusy))
       writer.write(records.encode(changes), () => this.#perform(later), receipts);
     else this.#perform(later);

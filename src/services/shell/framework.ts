@@ -1,8 +1,10 @@
 /**
- * The scheduler of services as the masters see it: their events become events of the core, what the core wants becomes calls.
+ * The framework's connection to the masters. Translates scheduler API events into core events, and core effects into
+ * calls.
  *
- * Invariants: the id of the framework is stored before the masters hear of it, and kept until they say that it was removed; a call whose answer was lost
- * is not repeated here, and the core hears of it where it matters. DECLINE and REVIVE are the exceptions, because nothing else would make up for them.
+ * Invariants: the framework id is stored before it is first sent, and is used until the masters report it as removed. A
+ * call whose response was lost is not retried here; the core is notified where that matters. DECLINE and REVIVE are
+ * retried, because nothing else would repeat them.
  */
 import { MesoError, messageOf } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
@@ -18,22 +20,22 @@ import type { ShellEffect } from './event-loop.js';
 import { askListedRoles } from './listed-roles.js';
 
 export interface FrameworkOptions {
-  /** How masters are reached. */
+  /** Addresses, credentials and lease for the connection to the masters. */
   readonly client: Pick<SchedulerClientOptions, 'access' | 'lease' | 'masters'>;
   readonly operator: Pick<OperatorClient, 'call' | 'callExtension' | 'getFrameworks'>;
-  /** Of tasks that name none. */
+  /** Unix user for tasks that specify none. */
   readonly user: string;
-  /** Where we are. */
+  /** This process's hostname and URL, advertised in FrameworkInfo. */
   readonly hostname: string;
   readonly url: string;
   readonly logger: Logger;
   readonly signal: AbortSignal;
   post(event: ServicesEvent): void;
-  /** Resolves when whoever schedules next will find it. */
+  /** Stores the framework id, and resolves once it is durable. */
   storeId(id: string): Promise<void>;
 }
 
-/** What is for the masters. */
+/** The effects that become calls to the masters. */
 export type FrameworkEffect = Extract<
   ShellEffect,
   {
@@ -52,12 +54,12 @@ export type FrameworkEffect = Extract<
   }
 >;
 
-/** Dashboards, and names in the DNS of mesos-dns, hang on it. */
+/** The framework name. Dashboards and Mesos-DNS names depend on it. */
 const NAME = 'marathon';
-/** A cluster whose scheduler is away keeps what runs. Whoever wants an end to it tears the framework down. */
+/** One year, so that tasks keep running while no scheduler is connected. To stop them, tear down the framework. */
 const FAILOVER_TIMEOUT_SECONDS = 365 * 24 * 3600;
 const CAPABILITIES = ['PARTITION_AWARE', 'MULTI_ROLE', 'REGION_AWARE', 'GPU_RESOURCES'] as const;
-/** Hexadecimal, and all random at the end of a UUID. */
+/** Number of random hex digits in a framework id, taken from the end of a UUID. */
 const ID_DIGITS = 12;
 const RETRY_MS = 1_000;
 /** How often a DECLINE or REVIVE is sent while the subscription lasts and the call fails. */
@@ -67,16 +69,16 @@ const REFUSE_SECONDS = 1;
 
 export class Framework {
   readonly #options: FrameworkOptions;
-  /** Of an earlier term, or one that the masters have taken. */
+  /** The framework id, from an earlier term or confirmed by the masters. */
   #id: string | undefined;
-  /** The masters give the framework that of our login. */
+  /** The authenticated principal, which the masters assign to the framework. */
   #principal: string | undefined;
-  /** Of all that is wanted. */
+  /** The roles that apps, jobs and reservations need. */
   #roles: readonly string[] = ['*'];
   #listed: ReadonlySet<string> | undefined;
   readonly #suppressed = new Set<string>();
   #client: SchedulerClient | undefined;
-  /** What the masters have been told of them. */
+  /** The value of `#roles` when it was last sent to the masters. */
   #toldRoles: readonly string[] = [];
   /** Counts connections and disconnections. Each one voids all offers. */
   #connection = 0;
@@ -85,18 +87,21 @@ export class Framework {
     this.#options = options;
   }
 
-  /** undefined: the masters take any. */
+  /** The masters' `--roles`, or undefined if any role is allowed. */
   get listedRoles(): ReadonlySet<string> | undefined {
     return this.#listed;
   }
 
-  /** Before `run`. Rejects at the signal only. */
+  /** Fetches the masters' `--roles`. Call it before `run`. It retries, and rejects only if the signal aborts. */
   async learnRoles(): Promise<void> {
     const { operator, signal } = this.#options;
     this.#listed = await this.#insist(() => askListedRoles(operator, signal));
   }
 
-  /** Until the signal. `id`: what is stored. Rejects where the masters do not have us. */
+  /**
+   * Stays subscribed until the signal aborts. `id` is the stored framework id. Rejects if the masters reject the
+   * framework.
+   */
   async run(id: string | undefined): Promise<void> {
     const { logger, signal } = this.#options;
     this.#id = id;
@@ -107,7 +112,7 @@ export class Framework {
       } catch (error) {
         if (signal.aborted) return;
         const known = this.#id;
-        // Any other refusal may pass, and the tasks of this id run on meanwhile.
+        // Keep the id after any other rejection: it may be transient, and the framework's tasks are still running.
         if (known === undefined || !isRemoved(error)) throw error;
         logger.warn(
           { frameworkId: known, reason: messageOf(error) },
@@ -129,7 +134,7 @@ export class Framework {
     const client = this.#client;
     if (effect.kind === 'accept') void this.#accept(effect, client);
     else if (effect.kind === 'suppress' || effect.kind === 'revive') {
-      // Without any it would be about all.
+      // An empty list would apply to all roles.
       const roles = this.#onlyListed(effect.roles);
       if (client !== undefined && roles.length > 0) this.#call(client, { ...effect, roles });
     } else if (client !== undefined) this.#call(client, effect);
@@ -154,7 +159,10 @@ export class Framework {
     }
   }
 
-  /** Ours, not one of the masters: with each answer that is lost they would make another framework, and keep it for its failover timeout. */
+  /**
+   * Generates and stores a framework id. With master-assigned ids, each lost response would leak a framework until its
+   * failover timeout.
+   */
   async #newId(): Promise<string> {
     const id = `services-${randomUuid().slice(-ID_DIGITS)}`;
     await this.#options.storeId(id);
@@ -217,7 +225,7 @@ export class Framework {
     this.#send('flags', this.#followRoles(client));
   }
 
-  /** A master that was started again, or another one, may list other roles. */
+  /** Refetches `--roles` after connecting, because a restarted or new leader may have a different list. */
   async #followRoles(client: SchedulerClient): Promise<void> {
     const before = this.#listed;
     await this.learnRoles();
@@ -270,7 +278,7 @@ export class Framework {
     return whoami?.principal;
   }
 
-  /** Asks until somebody knows. */
+  /** Retries a request until it succeeds or the signal aborts. */
   async #insist<T>(ask: () => Promise<T>): Promise<T> {
     const { signal } = this.#options;
     for (;;) {
@@ -284,7 +292,7 @@ export class Framework {
   }
 }
 
-/** undefined: nothing for the core. */
+/** Converts a scheduler API event to a core event, or returns undefined if the core does not need it. */
 function eventOf(event: SchedulerEvent): ServicesEvent | undefined {
   switch (event.type) {
     case 'SUBSCRIBED': {
@@ -355,7 +363,7 @@ function idsOf(ids: readonly string[]): mesos.OfferID[] {
   return ids.map((value) => ({ value }));
 }
 
-/** The ERROR event has nothing but these words of Mesos to tell it by. */
+/** Whether the framework was torn down. The ERROR event has no code, so this matches the Mesos message. */
 function isRemoved(error: unknown): boolean {
   return error instanceof MesoError && error.code === 'REFUSED' && error.message.includes('Framework has been removed');
 }

@@ -1,7 +1,8 @@
 /**
- * One of the processes of services schedules: the one that has the lease. The others know where it is, and pass requests on to it.
+ * Leader election among services processes. The lease holder schedules; standbys track its address to forward requests.
  *
- * Invariant: `lead` runs only while the lease is ours; what it does afterwards the store and the masters refuse.
+ * Invariant: `lead` runs only while this process holds the lease. The store and the masters reject anything that it
+ * sends later.
  */
 import { MesoError, messageOf } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
@@ -14,21 +15,21 @@ import { type Address, formatAddress, parseAddress } from '../../net/address.js'
 
 export interface LeadershipOptions {
   readonly store: Pick<StoreClient, 'holderOf' | 'lease'>;
-  /** The same after a restart of this process. */
+  /** This process's name as lease holder. It is stable across restarts. */
   readonly holder: string;
-  /** Where others reach our HTTP server. */
+  /** The advertised address of this process's HTTP server. */
   readonly address: Address;
-  /** Before it asks for the first time: who is nearer to the leader of the masters goes first. */
+  /** Delay before the first attempt to acquire the lease, so that the process closest to the leading master wins. */
   readonly delayMs: number;
   readonly logger: Logger;
   readonly signal: AbortSignal;
-  /** Until the lease is lost, or it cannot go on; then it rejects. */
+  /** Runs one term as scheduler. Rejects when the lease is lost or the term fails. */
   lead(lease: Lease): Promise<void>;
 }
 
 const NAME = 'scheduler';
 const TTL_MS = 5_000;
-/** How old the answer to "who schedules?" may be. */
+/** Polling interval for the current lease holder. */
 const LOOK_INTERVAL_MS = 1_000;
 const BACK_OFF = { firstMs: 250, maxMs: 10_000 };
 
@@ -49,7 +50,7 @@ export class Leadership {
     return this.#isLeading || isStale ? undefined : this.#holder;
   }
 
-  /** Until the signal. Rejects with what is our own fault. */
+  /** Competes for the lease until the signal aborts. Rejects only on an internal error. */
   async run(): Promise<void> {
     const watching = this.#watchHolder();
     await this.#takeTurns();
@@ -69,7 +70,8 @@ export class Leadership {
       } catch (error) {
         if (signal.aborted) return;
         if (!(error instanceof MesoError) || error.code === 'INTERNAL') throw error;
-        // Having the lease proves nothing: the masters may refuse the framework each time.
+        // Reset the backoff only after a long term. Acquiring the lease is not enough, because the masters may reject
+        // the framework each time.
         if (systemClock.now().monotonicMs - beganMs > BACK_OFF.maxMs) backOff.reset();
         const retryInMs = backOff.nextMs();
         logger.warn({ reason: messageOf(error), retryInMs }, 'this process schedules no services');
@@ -89,7 +91,7 @@ export class Leadership {
       await this.#options.lead(lease);
     } finally {
       this.#isLeading = false;
-      // Others need not wait for its end. Where it is lost there is nothing to give back.
+      // Release the lease if it is still held, so that standbys need not wait for it to expire.
       if (!lease.lost.aborted) await lease.release().catch(() => undefined);
     }
   }

@@ -1,12 +1,13 @@
 /**
- * Masters with `--roles` refuse a framework that names another one, with all its roles. So an app or a job of such a role is refused. One
- * that is there already must not stop all others: the masters are told of their own roles only, and it waits.
+ * Enforces the masters' `--roles` whitelist. The masters reject an entire framework that names an unlisted role, so new
+ * apps and jobs with such a role are refused. Existing ones must not block the rest: the framework omits their role,
+ * and they wait.
  */
 import { MesoError } from '../../base/error.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
 
-/** undefined: any role will do, or we may not know. Rejects where no master answers. */
+/** Fetches `--roles`. Returns undefined if it is unset or access is denied. Rejects if no master responds. */
 export async function askListedRoles(
   operator: Pick<OperatorClient, 'call'>,
   signal: AbortSignal,
@@ -22,7 +23,10 @@ export async function askListedRoles(
   }
 }
 
-/** Why `id` cannot have the role that it is to have. The one that it has stays allowed, so that it can be changed and scaled down. */
+/**
+ * Returns an error if `role` is not whitelisted. An app's current role is always allowed, so it can still be changed
+ * and scaled down.
+ */
 export function whyNotListed(
   listed: ReadonlySet<string> | undefined,
   id: string,

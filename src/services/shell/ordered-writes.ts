@@ -1,17 +1,18 @@
 /**
- * The writes of one term happen in their order, and each once. One whose answer was lost may still be on its way, and would put old records in the place
- * of newer ones. So each write names the one before it, and the store refuses what comes late.
+ * Applies a term's store writes in order and exactly once. A write whose response was lost may still be in flight and
+ * could overwrite newer records. Each write is therefore conditional on the previous one's revision, and the store
+ * rejects late arrivals.
  */
 import { MesoError, type MesoErrorCode } from '../../base/error.js';
 import { pause } from '../../client/back-off.js';
 import type { Lease, StoreChange, StoreClient, StoreEntry } from '../../client/store.js';
 
-/** Changed by every write; its value names the last one. */
+/** The sequence key. Every write updates it, and its value identifies the latest write. */
 export const TURN_KEY = 'turn';
 /** Ends the value of `TURN_KEY` while a staged step is committed and not fully applied (store/staged-steps.ts). */
 const COMMITTED = ' committed';
 const RETRY_MS = 250;
-/** An election, a lost connection, too much at once. */
+/** Transient errors that are retried: elections, lost connections and overload. */
 const PASSING: ReadonlySet<MesoErrorCode> = new Set([
   'NO_MASTER',
   'NO_LEADER',
@@ -25,7 +26,7 @@ const PASSING: ReadonlySet<MesoErrorCode> = new Set([
 export interface OrderedWritesOptions {
   readonly store: Pick<StoreClient, 'read' | 'write'>;
   readonly lease: Lease;
-  /** Revision of `TURN_KEY` when the term began; 0: there is none. */
+  /** Revision of `TURN_KEY` at the start of the term; 0 if the key does not exist. */
   readonly turn: number;
 }
 
@@ -48,7 +49,9 @@ export class OrderedWrites {
     this.#revision = options.turn;
   }
 
-  /** One at a time. Resolves when they are durable; rejects with what asking again does not mend. */
+  /**
+   * Writes the changes and resolves once they are durable. Rejects on a non-retryable error. Calls must not overlap.
+   */
   async write(changes: readonly StoreChange[], leavesCommittedStep = false): Promise<void> {
     const { lease } = this.#options;
     const value = Buffer.from(`${lease.id} ${++this.#count}${leavesCommittedStep ? COMMITTED : ''}`);
@@ -75,7 +78,7 @@ export class OrderedWrites {
       return await store.write([turn, ...changes], { lease });
     } catch (error) {
       if (!isRepeated || !(error instanceof MesoError) || error.code !== 'REFUSED') throw error;
-      // An attempt before this one may have arrived.
+      // An earlier attempt may have succeeded.
       const [last] = await store.read([TURN_KEY]);
       if (last === undefined || Buffer.compare(last.value, turn.value) !== 0) throw error;
       return last.revision;

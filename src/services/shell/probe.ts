@@ -1,4 +1,4 @@
-/** One check of one instance, from this process. Never rejects: whatever goes wrong is what was found. */
+/** Runs one HTTP, HTTPS or TCP check against a task. Never rejects: any error becomes a failed result. */
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { messageOf } from '../../base/error.js';
@@ -13,9 +13,9 @@ export type Finding = Pick<ProbeResult, 'isGood' | 'cause' | 'status' | 'content
 
 type Check = ProbeTarget['checks'][number];
 
-/** Of an answer: what is kept to be shown, and what is read so that the server can end it. */
+/** Maximum size of the response body that is retained for display. */
 const MAX_BODY_BYTES = 16 * 1024;
-/** For the rest of an answer: to a server that is cut off in the middle of one it looks like a fault. */
+/** How long to drain the rest of a response. A server would treat an early close as an error. */
 const REST_MS = 1_000;
 
 /**
@@ -27,7 +27,7 @@ export function unreachableCauseOf({ isAgentLocal, port }: Check, agentIp: strin
   return `the scheduler cannot reach port ${port} on an agent-local network of another machine; give that port a hostPort`;
 }
 
-/** `agentIp`: for a host that has no address on this machine. An agent may call itself what it likes, as those of `mesoctl dev` do. */
+/** Runs the check. `agentIp` is the fallback if the hostname does not resolve, as with the agents of `mesoctl dev`. */
 export async function probe(
   { check, host, how, port }: Check,
   signal: AbortSignal,
@@ -72,7 +72,7 @@ function endSoon(socket: Socket): void {
 function connected(socket: Socket): Promise<void> {
   return new Promise((resolve, reject) => {
     socket.once('connect', resolve);
-    // Stays, so that what fails later has somebody to tell.
+    // This listener stays attached, so that later socket errors are handled.
     socket.on('error', reject);
     socket.once('close', () => reject(new Error('the connection was closed')));
   });
@@ -84,7 +84,7 @@ interface Question {
   readonly isSecure: boolean;
 }
 
-/** Certificates of tasks are their own business. */
+/** Sends the GET request. The task's TLS certificate is not verified. */
 function ask(socket: Socket, { host, isSecure, path }: Question): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const over = isSecure ? encryptUnverified(socket).on('error', reject) : socket;

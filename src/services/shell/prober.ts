@@ -1,8 +1,8 @@
 /**
- * Runs the health and readiness checks that are ours: HTTP, HTTPS and TCP. Says what it found, and judges nothing.
+ * Schedules the HTTP, HTTPS and TCP checks that the scheduler runs. It only reports results; the core evaluates them.
  *
- * Invariants: at most 256 at once and 1,000 a second begin, the longest due first, so beyond that intervals grow for all alike; each check
- * ends within its timeout; what was found of a target that is watched no more, or otherwise, is not told.
+ * Invariants: at most 256 checks run at once and 1,000 start per second, most overdue first, so overload stretches all
+ * intervals equally. Each check finishes within its timeout. Results of removed or changed checks are discarded.
  */
 import { setMaxListeners } from 'node:events';
 import type { Clock } from '../../base/clock.js';
@@ -16,21 +16,21 @@ export interface ProberOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   ipOf(agentId: string): string | undefined;
-  /** What was found lately, at once. */
+  /** Receives a batch of recent results. */
   post(results: readonly ProbeResult[]): void;
 }
 
 const MAX_AT_ONCE = 256;
 const MAX_PER_SECOND = 1_000;
-/** Of a check that has not been made yet. */
+/** Maximum delay before a health check first runs. */
 const FIRST_AFTER_MS = 5_000;
-/** Later than that, somebody should know; once in a while. */
+/** A check that starts this much too late triggers a rate-limited warning. */
 const LATE_MS = 1_000;
 const COMPLAINT_INTERVAL_MS = 60_000;
 
 type Check = ProbeTarget['checks'][number];
 
-/** One check of one instance, for as long as it is wanted. */
+/** The schedule of one check of one instance. */
 interface Watch {
   readonly target: ProbeTarget;
   readonly check: Check;
@@ -46,7 +46,7 @@ export class Prober {
   readonly #watches = new Map<string, readonly Watch[]>();
   readonly #ending = new AbortController();
   #running = 0;
-  /** How many may begin now; grows with time. */
+  /** Token bucket: the number of checks that may start now. */
   #allowed = MAX_PER_SECOND;
   #allowedAtMs: number;
   #complainedAtMs = Number.NEGATIVE_INFINITY;
@@ -57,11 +57,11 @@ export class Prober {
     this.#options = options;
     this.#timer = new DeadlineTimer(options.clock, () => this.#begin());
     this.#allowedAtMs = options.clock.now().monotonicMs;
-    // Every check under way listens to it.
+    // Every running check adds an abort listener.
     setMaxListeners(0, this.#ending.signal);
   }
 
-  /** From now on these checks of the instance and no others. One that stays keeps its time. */
+  /** Replaces the checks of an instance. Unchanged checks keep their schedule. */
   watch(target: ProbeTarget): void {
     const before = this.#watches.get(target.instanceId) ?? [];
     const watches = target.checks.map((check) => {
@@ -97,7 +97,7 @@ export class Prober {
     return this.#options.clock.now().monotonicMs;
   }
 
-  /** Whatever is due, as far as the bounds allow. */
+  /** Starts the due checks, within the concurrency and rate limits. */
   #begin(): void {
     const nowMs = this.#nowMs;
     this.#allowed = Math.min(MAX_PER_SECOND, this.#allowed + ((nowMs - this.#allowedAtMs) * MAX_PER_SECOND) / 1_000);
@@ -114,7 +114,7 @@ export class Prober {
 
   #follow(): void {
     const dueMs = this.#due.nextDeadlineMs();
-    // The end of one that runs lets the next begin.
+    // At the concurrency limit no timer is needed, because a finishing check starts the next.
     if (dueMs === undefined || this.#running >= MAX_AT_ONCE) {
       this.#timer.follow(undefined);
       return;
@@ -151,7 +151,7 @@ export class Prober {
     return { isGood: false, cause };
   }
 
-  /** With whatever else ends in this turn. */
+  /** Queues a result. Results from the same event-loop tick are posted together. */
   #tell({ check, target }: Watch, finding: Finding): void {
     if (this.#found.length === 0)
       setImmediate(() => {

@@ -1,8 +1,9 @@
 /**
- * One term as the process that schedules: reads the store, then lets the core decide, and carries out what it wants.
+ * Runs one term as the active scheduler: loads the store, drives the core and performs its effects.
  *
- * Order: the store, the core, which roles there may be, from here on reads are answered; then the masters. Ends when the lease is lost, when the store or the masters
- * refuse us, or when the core fails; whoever waits for an answer is told then.
+ * Startup order: read the store, load the core, fetch the allowed roles, start serving requests, subscribe to the
+ * masters. The term ends if the lease is lost, the store or the masters reject this process, or the core throws.
+ * Pending requests then fail.
  */
 import type { Clock } from '../../base/clock.js';
 import type { Core } from '../../base/core.js';
@@ -23,7 +24,7 @@ import { Prober } from './prober.js';
 import type { Services } from './services.js';
 import { TermStore, type TermStoreOptions } from './term-store.js';
 
-/** What decides, and what may be read of it. */
+/** The services core and its read-only views. */
 export interface ServicesMachine {
   readonly core: Core<ServicesEvent, ServicesEffect>;
   readonly view: ServicesView;
@@ -40,14 +41,17 @@ export interface TermOptions {
   readonly user: string;
   readonly hostname: string;
   readonly url: string;
-  /** Ends the process. */
+  /** Aborted when the process shuts down. */
   readonly signal: AbortSignal;
 }
 
-/** Some 10 ms of the core. */
+/** Records per `loaded` event. The core needs about 10 ms for each batch. */
 const RECORDS_OF_A_PART = 1_000;
 
-/** Resolves at the end of `signal` or of the lease, rejects when it cannot go on. `onReady`: reads can be answered. */
+/**
+ * Resolves on shutdown; rejects if the lease is lost or the term fails. `onReady` receives the scheduler once it can
+ * serve requests, and undefined when the term ends.
+ */
 export async function runTerm(
   options: TermOptions,
   lease: Lease,
@@ -101,7 +105,7 @@ export async function runTerm(
     onFatal: fail,
   });
   try {
-    // Each part in a turn of its own: who renews the lease must not wait for all of them.
+    // Yield between batches, so that lease renewal is not blocked.
     for (const part of partsOf(kept)) {
       post(part);
       await nextTurn();
@@ -146,7 +150,7 @@ function performOne(effect: ShellEffect, { desk, framework, logger, prober }: Pa
   }
 }
 
-/** What was posted by now has been stepped then. */
+/** Resolves after the core has processed the events posted so far. */
 function nextTurn(): Promise<void> {
   return new Promise((resolve) => setImmediate(() => setImmediate(resolve)));
 }
@@ -159,7 +163,7 @@ async function inTurns<T>(work: Iterator<undefined, T, undefined>): Promise<T> {
   }
 }
 
-/** Histories need their apps, and instances both. */
+/** Splits records into `loaded` events in dependency order: apps, histories, then the rest. */
 function* partsOf(records: readonly StoredRecord[]): Generator<ServicesEvent, void> {
   const of = (kind: StoredRecord['kind']) => records.filter((record) => record.kind === kind);
   const others = records.filter(({ kind }) => kind !== 'app' && kind !== 'versions');

@@ -1,4 +1,4 @@
-/** What HTTP has of the process that schedules. A process that does not schedule has none of it, and passes requests on. */
+/** The interface of the active scheduler for HTTP routes. A standby has none and forwards requests. */
 
 import type { ChangeNote } from '../core/model.js';
 import type { Answer, Change, Told } from '../core/protocol.js';
@@ -22,6 +22,6 @@ export interface Services {
   /** Resolves to true once everything decided so far is stored, or to false if this process stops scheduling first. */
   whenDurable(): Promise<boolean>;
   findReceipt(key: string): Receipt | undefined;
-  /** In the order in which things happened. Returns a function that ends it. */
+  /** Subscribes to events, which are delivered in order. Returns an unsubscribe function. */
   onTold(listener: (event: Told) => void): () => void;
 }

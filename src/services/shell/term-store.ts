@@ -28,7 +28,7 @@ export class TermStore {
   readonly #options: TermStoreOptions;
   readonly #receipts: Receipts;
 
-  /** `entries`: the keys that hold records of the core. */
+  /** Reads the store and recovers any interrupted step. `entries` are those that hold core records. */
   static async open(
     options: TermStoreOptions,
   ): Promise<{ readonly termStore: TermStore; readonly entries: readonly StoreEntry[] }> {

@@ -1,14 +1,17 @@
-/** Ids of apps and groups: paths as "/shop/web", and what tasks and DNS make of them. Pure. */
+/** App and group ids, which are paths such as "/shop/web", and the task and DNS names derived from them. Pure. */
 
-/** A name, or several with dots between them. */
+/** Matches one path segment: one or more names joined by dots. */
 export const SEGMENT = /^(?:[a-z0-9](?:[a-z0-9-]*[a-z0-9])?)(?:\.[a-z0-9](?:[a-z0-9-]*[a-z0-9])?)*$/;
 export const JOB_ID_RULE = 'the id of a job has a to z, 0 to 9, "-" and "." between them';
-/** Routes end in them. */
+/** Route suffixes, which an app id may not end in. */
 const RESERVED: ReadonlySet<string> = new Set(['restart', 'tasks', 'versions']);
-/** The ids of its tasks have some 55 letters more, and are names of directories, which take 255. */
+/** Maximum id length. Task ids add about 55 characters and are used as directory names, which are limited to 255. */
 export const MAX_LENGTH = 200;
 
-/** Absolute, without "." and "..", and without blanks around it; `base`: the group that a relative id is meant in. */
+/**
+ * Trims an id and resolves it to an absolute path without "." or "..". Relative ids are resolved against the group
+ * `base`.
+ */
 export function absoluteId(written: string, base = '/'): string {
   const id = written.trim();
   const path: string[] = [];
@@ -19,7 +22,7 @@ export function absoluteId(written: string, base = '/'): string {
   return `/${path.join('/')}`;
 }
 
-/** Why an absolute id can be no app's; undefined: it can. */
+/** Returns the validation error of an absolute app id, or undefined if it is valid. */
 export function faultOfAppId(id: string): string | undefined {
   if (id === '/') return 'an app needs a name: "/" is the group of all';
   const last = id.slice(id.lastIndexOf('/') + 1);
@@ -38,22 +41,22 @@ export function segmentsOf(id: string): string[] {
   return id.split('/').filter((segment) => segment !== '');
 }
 
-/** Of "/shop/web" "/shop"; of "/web" "/". */
+/** Returns the parent group: "/shop" for "/shop/web", and "/" for "/web". */
 export function parentOf(id: string): string {
   return id.slice(0, id.lastIndexOf('/')) || '/';
 }
 
-/** Also of what is further below, and of itself. */
+/** Whether `id` is `group` itself or any descendant of it. */
 export function isWithin(id: string, group: string): boolean {
   return group === '/' || id === group || id.startsWith(`${group}/`);
 }
 
-/** "shop_web", the beginning of the ids of its instances. */
+/** Returns the prefix of an app's instance ids: "shop_web" for "/shop/web". */
 export function taskPrefixOf(id: string): string {
   return segmentsOf(id).join('_');
 }
 
-/** "web.shop", the name of its tasks, by which DNS knows them. */
+/** Returns an app's task name, which DNS uses: "web.shop" for "/shop/web". */
 export function taskNameOf(id: string): string {
   return segmentsOf(id).reverse().join('.');
 }

@@ -1,4 +1,7 @@
-/** Which role an app or a pod has. Unless its group decides it may name any: that of another Marathon is whatever its flags said. Pure. */
+/**
+ * Determines the role of an app or pod. Any role is allowed unless its group enforces one, because definitions from
+ * another Marathon may use whatever role its flags set. Pure.
+ */
 import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
 import { segmentsOf } from './app-id.js';
 import type { AppJson } from './app-shape.js';
@@ -6,19 +9,19 @@ import type { AppSpec } from './app-spec.js';
 import { RESIDENT_ROLE } from './resident-rules.js';
 
 export interface RoleOptions {
-  /** Its top-level group is the only role for new apps. */
+  /** True if new apps must use the name of their top-level group as role. */
   readonly enforceRole: boolean;
   readonly existing: AppSpec | undefined;
-  /** It needs a role to reserve for, and keeps it. */
+  /** True if the app has persistent volumes, so it needs a reservable role that never changes. */
   readonly isResident: boolean;
   /** The only role of the caller's account. It replaces the built-in default. */
   readonly accountRole: string | undefined;
 }
 
 export interface Roles {
-  /** If it names none. */
+  /** The default role, used if the definition has none. */
   readonly role: string;
-  /** That it may have. */
+  /** The roles that the app is allowed to use. */
   readonly roles: readonly string[];
 }
 

@@ -1,4 +1,4 @@
-/** The rules that a whole definition is held against; all that is broken is told at once. Pure. */
+/** Validates a complete app definition and reports all errors together. Pure. */
 
 import { DEFAULT_ROLE, validateRole } from '../../wire/validation/roles.js';
 import { faultOfAppId, faultOfGroupId } from './app-id.js';
@@ -12,7 +12,7 @@ import type { Fault } from './spec-errors.js';
 
 const MAX_INSTANCES = 100_000;
 
-/** `roles`: those that the app may take. */
+/** Returns all validation errors. `roles` are the roles that the app may use. */
 export function faultsOfApp(app: AppSpec, roles: readonly string[]): readonly Fault[] {
   return [
     ...basicFaults(app),

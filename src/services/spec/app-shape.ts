@@ -1,6 +1,6 @@
 /**
- * The keys of an app in JSON, as Marathon has them, old ones included; what each may hold. Nothing at the top is filled in here: a request may
- * change a part of an app, so "not there" has to stay visible. Inside of a part defaults are, for parts are replaced as a whole. Pure.
+ * Schema of Marathon's app JSON, including deprecated fields. Top-level fields get no defaults here, because a partial
+ * update must show which are absent. Nested objects do, because they are replaced as a whole. Pure.
  */
 import { z } from 'zod';
 import {
@@ -84,7 +84,7 @@ export function appShape({ fields }: Kit) {
       provider: someText,
       size: count.optional(),
       shared: flag.optional(),
-      // Those of CSI are objects.
+      // CSI options may be objects.
       options: z.record(z.string(), z.unknown()).default({}),
     }).optional(),
     secret: someText.optional(),
@@ -205,7 +205,7 @@ export function appShape({ fields }: Kit) {
     rollout: rollout.optional(),
     imageSemantics: anyCase(['docker', 'mesos', 'auto']).optional(),
     hostUser: someText.optional(),
-    // Old keys; `old-keys.ts` knows what they are today.
+    // Deprecated fields, which `old-keys.ts` converts.
     ports: z.array(port).optional(),
     uris: z.array(text).optional(),
     ipAddress: fields({
@@ -225,7 +225,7 @@ export function appShape({ fields }: Kit) {
           .default([]),
       }).optional(),
     }).optional(),
-    // Written by Marathon, or without effect; taken, so that what was read can be sent back.
+    // Read-only or ineffective fields, accepted so that a response can be sent back.
     residency: z.unknown().optional(),
     executorResources: z.unknown().optional(),
     version: text.optional(),
@@ -234,9 +234,9 @@ export function appShape({ fields }: Kit) {
   return { app, container, constraint, env, fetch, linuxInfo, network, persistent, secrets, volume };
 }
 
-/** What clients send. */
+/** The lenient app schema for API requests. */
 export const sent = lenient.fields(appShape(lenient).app);
-/** What people write, key by key; `file-shapes.ts` adds short forms. */
+/** The typo-checking field schemas for definition files. `file-shapes.ts` adds the short forms. */
 export const written = appShape(typoChecked);
 
 export type AppJson = z.output<typeof sent>;

@@ -1,8 +1,8 @@
 /**
- * What runs as a service, as Marathon writes it: names and units are those of its JSON. Here every default is filled in and every old key
- * has become its new one, so nobody behind `spec/` asks whether a key is there that has a default.
+ * The canonical app definition, with Marathon's field names and units. All defaults are filled in and deprecated fields
+ * are converted, so code outside `spec/` never handles either.
  *
- * Seconds are numbers, sizes are MB.
+ * Durations are in seconds and sizes in MB.
  */
 import type { AccountDefaults } from './account-defaults.js';
 import type { PodSpec } from './pod-spec.js';
@@ -16,7 +16,7 @@ export interface ImageSettings {
 }
 
 export interface AppSpec extends ImageSettings {
-  /** Absolute: "/shop/web". */
+  /** Absolute app id, such as "/shop/web". */
   readonly id: string;
   readonly cmd?: string | undefined;
   readonly args?: readonly string[] | undefined;
@@ -26,7 +26,7 @@ export interface AppSpec extends ImageSettings {
   readonly disk: number;
   readonly gpus: number;
   readonly resourceLimits?: ResourceLimits | undefined;
-  /** "": none of its own. */
+  /** Path of a custom executor; "" for the built-in one. */
   readonly executor: string;
   readonly user?: string | undefined;
   readonly env: Readonly<Record<string, string | SecretReference>>;
@@ -39,7 +39,10 @@ export interface AppSpec extends ImageSettings {
   readonly constraints: readonly Constraint[];
   readonly fetch: readonly FetchUri[];
   readonly networks: readonly AppNetwork[];
-  /** On the agent's own network. `port`: the service port, 0 until one is given; with `requirePorts` that of the agent, too. */
+  /**
+   * Ports on the host network. `port` is the service port, 0 until assigned. With `requirePorts` it is also the host
+   * port.
+   */
   readonly portDefinitions: readonly PortDefinition[];
   readonly requirePorts: boolean;
   /**
@@ -51,7 +54,7 @@ export interface AppSpec extends ImageSettings {
   readonly healthChecks: readonly HealthCheck[];
   readonly check?: AppCheck | undefined;
   readonly readinessChecks: readonly ReadinessCheck[];
-  /** Absolute ids of apps and groups. */
+  /** Absolute ids of the apps and groups that must be ready first. */
   readonly dependencies: readonly string[];
   readonly backoffSeconds: number;
   readonly backoffFactor: number;
@@ -61,9 +64,12 @@ export interface AppSpec extends ImageSettings {
   readonly killSelection: 'YOUNGEST_FIRST' | 'OLDEST_FIRST';
   readonly unreachableStrategy: 'disabled' | UnreachableStrategy;
   readonly tty?: boolean | undefined;
-  /** Ours: no JSON of Marathon has it. */
+  /** Rollout settings, a mesoctl extension that Marathon responses omit. */
   readonly rollout?: RolloutSpec | undefined;
-  /** It is a pod: each instance has a task for each of these containers, and the keys above say what they need together (`pod-as-app.ts`). */
+  /**
+   * Set for a pod. Each instance then has one task per container, and the fields above hold their combined requirements
+   * (`pod-as-app.ts`).
+   */
   readonly pod?: PodSpec | undefined;
 }
 
@@ -101,9 +107,9 @@ export interface PortDefinition {
 }
 
 export interface PortMapping {
-  /** 0: the same number as on the agent. */
+  /** Port inside the container; 0 means the same number as the host port. */
   readonly containerPort: number;
-  /** 0: any; undefined: none on the agent. */
+  /** Port on the agent; 0 means any free port, and undefined means none. */
   readonly hostPort?: number | undefined;
   readonly servicePort: number;
   readonly protocol: 'tcp' | 'udp' | 'udp,tcp';
@@ -161,7 +167,7 @@ export interface HealthCheck {
   readonly gracePeriodSeconds: number;
   readonly intervalSeconds: number;
   readonly timeoutSeconds: number;
-  /** 0: never killed for it. */
+  /** Consecutive failures after which the task is killed; 0 means never. */
   readonly maxConsecutiveFailures: number;
   readonly delaySeconds: number;
   readonly ipProtocol: 'IPv4' | 'IPv6';
@@ -199,14 +205,14 @@ export interface UnreachableStrategy {
 }
 
 export interface RolloutSpec {
-  /** New instances that run beside all old ones until somebody promotes them; 0: none. */
+  /** Number of new instances that run in addition to all old ones until they are promoted; 0 disables canaries. */
   readonly canary: number;
   readonly autoPromote: boolean;
-  /** How long an instance has to be good before it counts. */
+  /** How long an instance must stay healthy before it is ready. */
   readonly minHealthySeconds: number;
-  /** Without a new ready instance for as long the rollout has failed; undefined: never. */
+  /** The rollout fails if no new instance becomes ready for this long. Undefined sets no explicit deadline. */
   readonly deadlineSeconds?: number | undefined;
   readonly onFailure: 'none' | 'pause' | 'rollback';
-  /** Between leaving API, events and DNS, and SIGTERM. */
+  /** Delay between withdrawing an instance from the API, events and DNS, and sending it SIGTERM. */
   readonly drainSeconds: number;
 }

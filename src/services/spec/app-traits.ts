@@ -1,4 +1,4 @@
-/** What follows from a definition, and much depends on. Pure. */
+/** Commonly used properties derived from an app definition. Pure. */
 import type { AppContainer, AppSpec, AppVolume, HealthCheck } from './app-spec.js';
 import { hasDockerSemantics } from './image-semantics.js';
 
@@ -25,12 +25,12 @@ export function withMinimumCpus<Resources extends Pick<AppSpec, 'cpus'>>(resourc
   return resources.cpus < MIN_CPUS ? { ...resources, cpus: MIN_CPUS } : resources;
 }
 
-/** Its ports are those of the agent. */
+/** Whether the app's tasks share the agent's network and ports. */
 export function isOnHostNetwork({ networks }: Pick<AppSpec, 'networks'>): boolean {
   return networks.every(({ mode }) => mode === 'host');
 }
 
-/** Its data stays on an agent, and so do its tasks. */
+/** Whether the app has local persistent volumes, which pin its instances to their agents. */
 export function hasPersistentVolumes({ container }: { readonly container?: AppContainer | undefined }): boolean {
   return container?.volumes.some((volume) => 'persistent' in volume) ?? false;
 }

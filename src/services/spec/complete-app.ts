@@ -1,4 +1,4 @@
-/** From the keys that somebody gave to a whole definition: everything that may be left out has its value here. Pure. */
+/** Turns parsed app JSON into a complete definition by filling in all defaults. Pure. */
 import { absoluteId } from './app-id.js';
 import type { AppJson } from './app-shape.js';
 import type {
@@ -24,11 +24,11 @@ const ONE_PORT: readonly PortDefinition[] = [{ port: 0, protocol: 'tcp', name: '
 const ONE_MAPPING: PortMapping = { containerPort: 0, servicePort: 0, protocol: 'tcp', name: 'default' };
 
 export interface Surroundings {
-  /** Absolute. */
+  /** Absolute app id. */
   readonly id: string;
-  /** The group that relative ids of dependencies are meant in. */
+  /** The group against which relative dependency ids are resolved. */
   readonly base: string;
-  /** Of an app that names none. */
+  /** The default role. */
   readonly role: string;
   readonly isPod?: boolean | undefined;
 }
@@ -89,20 +89,20 @@ function usualStrategy(isPinned: boolean, isSingle: boolean): UpgradeStrategy {
   return { minimumHealthCapacity: 1, maximumOverCapacity: 1 };
 }
 
-/** Operators may be written small. Whether there is such a one the rules say. */
+/** Normalizes a constraint's operator to upper case. It is validated later. */
 export function constraintOf([field = '', operator = '', value]: readonly string[]): Constraint {
   const known = operator.toUpperCase() as ConstraintOperator;
   return value === undefined ? [field, known] : [field, known, value];
 }
 
-/** The first port, where none is named. A command has none, though old clients send one. */
+/** Defaults a check to the first port. COMMAND checks drop the port that old clients send. */
 function withPort({ port, portIndex, ...check }: HealthCheck, hasPorts: boolean): HealthCheck {
   if (check.protocol === 'COMMAND') return check;
   if (port !== undefined) return { ...check, port, portIndex };
   return { ...check, portIndex: portIndex ?? (hasPorts ? 0 : undefined) };
 }
 
-/** Tasks with an address of their own have a container, whether one was asked for or not. */
+/** Completes the container. An app that is not on the host network always gets one. */
 function completeContainer(
   { container, portDefinitions }: AppJson,
   networks: readonly AppNetwork[],
@@ -119,7 +119,9 @@ function completeContainer(
   };
 }
 
-/** One for each port that was asked for in the old way. On a bridge each has a port of the agent. */
+/**
+ * Returns the port mappings, with at least one per legacy port definition. On a bridge network, each gets a host port.
+ */
 function mappingsOf(
   given: readonly PortMapping[] | undefined,
   ports: number,

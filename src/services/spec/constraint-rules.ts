@@ -1,4 +1,4 @@
-/** What constraints may ask for. Pure. */
+/** Validates placement constraints. Pure. */
 
 import type { Constraint } from './app-spec.js';
 import { compilePattern } from './constraint-pattern.js';

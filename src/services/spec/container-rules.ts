@@ -1,4 +1,4 @@
-/** What containers and their volumes may ask for. Pure. */
+/** Validates containers and their volumes. Pure. */
 import type { AppContainer, AppSpec, AppVolume, ExternalVolume, PersistentVolume } from './app-spec.js';
 import { faultOfConstraint } from './constraint-rules.js';
 import type { Fault, Place } from './spec-errors.js';
@@ -37,7 +37,7 @@ function* volumeFaults(volume: AppVolume, at: Place): Iterable<Fault> {
   }
 }
 
-/** Agents speak with the drivers of Docker. */
+/** Validates an external volume. Agents support only Docker volume drivers. */
 function* externalFaults({ options, provider }: ExternalVolume, at: Place): Iterable<Fault> {
   if (provider !== 'dvdi')
     yield { at: [...at, 'provider'], why: `this version has none of "${provider}": only those of "dvdi"` };
@@ -45,7 +45,7 @@ function* externalFaults({ options, provider }: ExternalVolume, at: Place): Iter
     yield { at: [...at, 'options'], why: 'they need "dvdi/driver": the name of the volume driver' };
 }
 
-/** "seccomp" and "ipcInfo", as pods of Marathon have them. */
+/** Validates `linuxInfo`, which has `seccomp` and `ipcInfo` as in Marathon pods. */
 function* linuxInfoFaults({ linuxInfo = {}, type }: AppContainer): Iterable<Fault> {
   const at = ['container', 'linuxInfo'];
   const names = Object.keys(linuxInfo);

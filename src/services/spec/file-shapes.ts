@@ -1,4 +1,7 @@
-/** The keys of apps and groups in files: Marathon's, and short forms that `short-forms.ts` expands. Pure. */
+/**
+ * Schemas of apps, pods and groups in definition files: Marathon's fields, plus the short forms that `short-forms.ts`
+ * expands. Pure.
+ */
 import { z } from 'zod';
 import { isRejection, type Rejection } from '../../base/rejection.js';
 import { parseDuration } from '../../base/text/duration.js';
@@ -16,10 +19,10 @@ function readAs(read: (text: string) => number | Rejection) {
   });
 }
 
-/** MB: `512`, `512M`, `2G`. */
+/** Parses a size such as `512`, `512M` or `2G` into MB. */
 export const megabytes = readAs(parseMegabytes);
 
-/** Seconds: `90`, `90s`, `10m`. */
+/** Parses a duration such as `90`, `90s` or `10m` into seconds. */
 export const span = readAs((value) => {
   const ms = parseDuration(value, { bareMs: 1000 });
   return isRejection(ms) ? ms : ms / 1000;
@@ -51,7 +54,7 @@ const health = strict.fields({
   failures: count.optional(),
 });
 
-/** Long names are those of the API, by which `app show` writes it. */
+/** Rollout settings. The camelCase names are those of the API, which `app show` prints. */
 const rollout = strict.fields({
   canary: count.optional(),
   auto_promote: flag.optional(),
@@ -66,7 +69,7 @@ const rollout = strict.fields({
   drainSeconds: amount.optional(),
 });
 
-/** Where instances may run, and how they are replaced. */
+/** Short forms for placement and rollout, shared by apps and pods. */
 const ofAppsAndPods = {
   spread: names.optional(),
   unique: names.optional(),
@@ -89,13 +92,13 @@ function appKeys<Ports extends z.ZodType>(ports: Ports) {
   });
 }
 
-/** `ports: [0, 8080]` is Marathon's old key. */
+/** App schema with Marathon's deprecated port list, `ports: [0, 8080]`. */
 export const appWithPortList = appKeys(z.array(port));
 export const appWithNamedPorts = appKeys(z.record(portName, port));
 
 export const podInFile = typoChecked.fields({ ...podShape(typoChecked, megabytes), ...ofAppsAndPods });
 
-/** What is in the lists is read one by one. */
+/** Schema of a group in a file. The members of its lists are parsed separately. */
 export const groupInFile = typoChecked.fields({
   id: someText,
   apps: z.array(z.unknown()).optional(),

@@ -1,4 +1,4 @@
-/** The keys of jobs, as Metronome has them, and short ones that say the same. Pure. */
+/** Schema of jobs: Metronome's fields and their short forms. Pure. */
 import { z } from 'zod';
 import { JOB_ID_RULE, MAX_LENGTH, SEGMENT } from './app-id.js';
 import { appShape } from './app-shape.js';

@@ -1,4 +1,4 @@
-/** Which networks and ports go together. Pure. */
+/** Validates an app's networks, ports and checks. Pure. */
 import type { AppNetwork, AppSpec, HealthCheck, PortMapping } from './app-spec.js';
 import type { Fault } from './spec-errors.js';
 
@@ -46,7 +46,7 @@ function* mappingFaults(
     yield { at, why: 'with several networks a port of the agent needs "networkNames" with the one it leads to' };
 }
 
-/** How many ports checks may choose from. */
+/** Returns the number of ports that a check's `portIndex` can refer to. */
 function portCount({ container, portDefinitions }: AppSpec): number {
   return container?.portMappings?.length ?? portDefinitions.length;
 }

@@ -1,6 +1,6 @@
 /**
- * Keys that Marathon has replaced, which its clients still send: `uris`, `ports`, `ipAddress`, `container.docker.network` and
- * `container.docker.portMappings`. They are taken, and never written back. Pure.
+ * Converts deprecated Marathon fields that clients still send: `uris`, `ports`, `ipAddress`, `container.docker.network`
+ * and `container.docker.portMappings`. They are accepted but never returned. Pure.
  */
 import type { AppJson } from './app-shape.js';
 import type { Fault, Place } from './spec-errors.js';

@@ -1,7 +1,7 @@
 /**
- * A pod in the words of apps, so that nothing is decided or built twice. The whole is an app that needs what all containers need together, with
- * their endpoints as its ports and their health checks as its own, each in the order of the containers, and the persistent volumes
- * under their names; one container is an app by itself. Pure.
+ * Represents pods as apps, so that both share the scheduling and task-building code. A whole pod becomes an app with
+ * the summed resources, the endpoints as ports, the health checks in container order, and the persistent volumes by
+ * name. A single container can also be viewed as an app. Pure.
  */
 import type { AppCheck, AppContainer, AppSpec, HealthCheck, PortDefinition } from './app-spec.js';
 import { graceSecondsOf, isOnHostNetwork, persistentVolumesOf, withMinimumCpus } from './app-traits.js';
@@ -9,11 +9,11 @@ import type { Endpoint, PodCheck, PodContainer, PodHealthCheck, PodResources, Po
 
 const MILLI = 1000;
 
-/** `app`: what the pod says of all its containers, and of where and how often it runs. */
+/** Returns the app that represents a pod. `app` holds the pod-level settings, such as placement and instance count. */
 export function podAsApp(app: AppSpec, pod: PodSpec): AppSpec {
   const { containers, executorResources } = pod;
   const parts = [{ ...executorResources, gpus: 0 }, ...containers.map(({ resources }) => withMinimumCpus(resources))];
-  // Each part is taken from an offer by itself, in thousandths.
+  // Round each part to thousandths first, because each is allocated from the offer separately.
   const sum = (name: keyof PodResources) =>
     parts.reduce((all, part) => all + Math.round(part[name] * MILLI), 0) / MILLI;
   const endpoints = containers.flatMap((container) => container.endpoints);
@@ -34,7 +34,7 @@ export function podAsApp(app: AppSpec, pod: PodSpec): AppSpec {
   };
 }
 
-/** Without what it has from the pod's variables, labels and volumes. */
+/** Returns one container as an app, without the pod-level environment, labels and volumes. */
 export function containerAsApp({ pod: _, ...whole }: AppSpec, own: PodContainer): AppSpec {
   const { check, endpoints, exec, healthCheck, image, linuxInfo } = own;
   const { container, ...ports } = portsOf(whole, endpoints);
@@ -63,7 +63,7 @@ export function containerAsApp({ pod: _, ...whole }: AppSpec, own: PodContainer)
   };
 }
 
-/** Of the ports that an instance has on its agent, those of one container, in the order of its endpoints. */
+/** Selects one container's host ports from those of its pod instance, in endpoint order. */
 export function hostPortsOf<Port>({ containers }: PodSpec, own: PodContainer, ports: readonly Port[]): readonly Port[] {
   const first = containers.slice(0, containers.indexOf(own)).reduce((sum, { endpoints }) => sum + endpoints.length, 0);
   return ports.slice(first, first + own.endpoints.length);
@@ -99,7 +99,7 @@ function healthCheckOf({ exec, http, tcp, ...times }: PodHealthCheck, endpoints:
   if (http !== undefined)
     return { ...common, protocol: `MESOS_${http.scheme}`, path: http.path, portIndex: indexOf(http, endpoints) };
   if (tcp !== undefined) return { ...common, protocol: 'MESOS_TCP', portIndex: indexOf(tcp, endpoints) };
-  // Apps know no `argv` here; the task gets it as it was written.
+  // App health checks have no `argv`. The task still gets the original command.
   const { argv = [], shell = argv.join(' ') } = exec?.command ?? {};
   return { ...common, protocol: 'COMMAND', command: { value: shell } };
 }

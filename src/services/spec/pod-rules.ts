@@ -1,4 +1,4 @@
-/** The rules that a pod is held against: those of apps, told at the places of a pod, and its own. Pure. */
+/** Validates pods with the app rules, mapped to pod field paths, and with pod-specific rules. Pure. */
 import { MAX_LENGTH } from './app-id.js';
 import { faultsOfApp } from './app-rules.js';
 import type { AppSpec } from './app-spec.js';
@@ -8,7 +8,7 @@ import type { Endpoint, PodCheck, PodCommand, PodContainer } from './pod-spec.js
 import { residentChangeFaults } from './resident-rules.js';
 import type { Fault, Place } from './spec-errors.js';
 
-/** By the key of an app: where a pod says the same. */
+/** Maps an app field to the path of the equivalent pod field. */
 const IN_POD: Readonly<Record<string, Place>> = {
   id: ['id'],
   role: ['role'],
@@ -30,10 +30,10 @@ const IN_CONTAINER: Readonly<Record<string, Place>> = {
   resourceLimits: ['resourceLimits'],
 };
 
-/** Of the executor, where persistent volumes are under their names. */
+/** Directory names in the executor's sandbox, which persistent volumes may not use. */
 const IN_SANDBOX: ReadonlySet<string> = new Set(['containers', 'tasks', 'volumes']);
 
-/** `app`: what `pod` has become. `roles`: those that it may take. */
+/** Returns all validation errors. `app` is the converted `pod`, and `roles` are the roles that it may use. */
 export function faultsOfPod(pod: PodJson, app: AppSpec, roles: readonly string[]): readonly Fault[] {
   const ofContainers = pod.containers.flatMap((container, i) =>
     [
@@ -51,7 +51,10 @@ export function faultsOfPod(pod: PodJson, app: AppSpec, roles: readonly string[]
   ];
 }
 
-/** Of one with persistent volumes. What is reserved is the sum: containers may come and go, and share it otherwise. */
+/**
+ * Validates an update of a pod with persistent volumes. Only the total is reserved, so containers may change as long as
+ * it stays the same.
+ */
 export function podChangeFaults(app: AppSpec, before: AppSpec): readonly Fault[] {
   return residentChangeFaults(app, before).map(({ at: [key, below], why }) => {
     if (key === 'role') return { at: [key], why };
@@ -65,7 +68,7 @@ export function podChangeFaults(app: AppSpec, before: AppSpec): readonly Fault[]
   });
 }
 
-/** Those in `container.volumes` of the app, which has the persistent ones alone. */
+/** Maps errors in the app's `container.volumes`, which has only persistent volumes, to the pod's `volumes`. */
 function ofPersistent(faults: readonly Fault[], { volumes }: PodJson): Fault[] {
   const places = volumes.flatMap(({ persistent }, i) => (persistent === undefined ? [] : [i]));
   return faults.flatMap(({ at: [key, list, i, part = '', ...below], why }) => {
@@ -76,7 +79,10 @@ function ofPersistent(faults: readonly Fault[], { volumes }: PodJson): Fault[] {
   });
 }
 
-/** What has no place is judged by the rules below, or is nothing that a pod could say. */
+/**
+ * Maps app error paths to pod paths. Unmapped errors are dropped: the pod rules cover them, or they cannot occur in a
+ * pod.
+ */
 function moved(faults: readonly Fault[], places: Readonly<Record<string, Place>>): Fault[] {
   return faults.flatMap(({ at: [key = '', ...below], why }) => {
     const place = places[key];
@@ -114,7 +120,7 @@ function* volumeFaults({ containers, volumes }: PodJson): Iterable<Fault> {
 
 function* containerFaults(container: PodJson['containers'][number], pod: PodJson, app: AppSpec): Iterable<Fault> {
   const { endpoints, exec, image, linuxInfo, name, resourceLimits, volumeMounts } = container;
-  // Both are in the id of its task, which is the name of a directory.
+  // The pod id and container name are both part of the task id, which is used as a directory name.
   if (app.id.length + name.length > MAX_LENGTH)
     yield { at: ['name'], why: `together with the id of the pod it may have ${MAX_LENGTH} letters` };
   if (exec === undefined && image === undefined) yield { at: [], why: 'it needs "exec", or an "image" with a command' };

@@ -1,4 +1,4 @@
-/** The keys of a pod in JSON, as Marathon has them, and what each may hold. A pod is always sent whole, so its parts have their defaults here. Pure. */
+/** Schema of Marathon's pod JSON. Pods have no partial updates, so defaults are applied here. Pure. */
 import { z } from 'zod';
 import { appShape, DEFAULT_DELAY_SECONDS } from './app-shape.js';
 import { amount, anyCase, count, flag, type Kit, lenient, port, seconds, someText, text, texts } from './shape.js';
@@ -12,7 +12,7 @@ const name = z
 const user = text.transform((given) => given || undefined).optional();
 const path = someText.max(1024);
 
-/** `size`: how megabytes are written. */
+/** Returns the pod's field schemas. `size` is the schema for sizes in MB. */
 export function podShape(kit: Kit, size: z.ZodType<number> = amount) {
   const { fields } = kit;
   const { app, env, fetch, linuxInfo, persistent } = appShape(kit);
@@ -116,16 +116,16 @@ export function podShape(kit: Kit, size: z.ZodType<number> = amount) {
     role: app.role,
     linuxInfo: linuxInfo.optional(),
     legacySharedCgroups: flag.optional(),
-    // Written by Marathon; taken, so that what was read can be sent back.
+    // Read-only, but accepted so that a response can be sent back.
     version: app.version,
-    // Ours, as apps have them.
+    // mesoctl extensions, with the same meaning as in apps.
     instances: app.instances,
     dependencies: app.dependencies,
     rollout: app.rollout,
   };
 }
 
-/** What clients send. */
+/** The lenient pod schema for API requests. */
 export const sentPod = lenient.fields(podShape(lenient));
 
 export type PodJson = z.output<typeof sentPod>;

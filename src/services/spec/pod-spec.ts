@@ -1,6 +1,6 @@
 /**
- * What a pod has beyond the app that it is to the core (`AppSpec.pod`): its containers, and what they share. Names and units are those of
- * Marathon's JSON, with every default filled in.
+ * The pod-specific part of a definition (`AppSpec.pod`): containers and shared resources. It uses Marathon's field
+ * names and units, with all defaults filled in.
  */
 import type { AppSpec, FetchUri, PersistentVolume, ResourceLimits, SecretReference } from './app-spec.js';
 
@@ -8,7 +8,7 @@ export interface PodSpec {
   readonly containers: readonly PodContainer[];
   readonly volumes: readonly PodVolume[];
   readonly executorResources: Omit<PodResources, 'gpus'>;
-  /** One cgroup for all containers: only their sum is a limit. */
+  /** If true, all containers share one cgroup, and only their total is limited. */
   readonly legacySharedCgroups?: boolean | undefined;
 }
 
@@ -33,14 +33,14 @@ export interface PodContainer {
   readonly linuxInfo?: Readonly<Record<string, unknown>> | undefined;
 }
 
-/** One of the two. */
+/** A command with exactly one of `shell` and `argv`. */
 export type PodCommand = { readonly shell?: string | undefined; readonly argv?: readonly string[] | undefined };
 
 export interface Endpoint {
   readonly name: string;
-  /** In a network of the pod's own; undefined there: the same number as on the agent. */
+  /** Port on the pod's own network. If undefined there, it equals the host port. */
   readonly containerPort?: number | undefined;
-  /** 0: any; undefined: none on the agent. */
+  /** Port on the agent; 0 means any free port, and undefined means none. */
   readonly hostPort?: number | undefined;
   /** Free text for service discovery. Everything but `udp` runs over TCP. */
   readonly protocol: readonly ('tcp' | 'udp' | (string & {}))[];
@@ -56,7 +56,7 @@ export interface PodImage {
   readonly labels?: Readonly<Record<string, string>> | undefined;
 }
 
-/** One of `http`, `tcp` and `exec`. The agent makes it. */
+/** A check that the agent runs, with exactly one of `http`, `tcp` and `exec`. */
 export interface PodCheck {
   readonly http?:
     | { readonly endpoint: string; readonly path?: string | undefined; readonly scheme: 'HTTP' | 'HTTPS' }
@@ -75,7 +75,10 @@ export interface PodHealthCheck extends PodCheck {
 
 export interface PodVolume {
   readonly name: string;
-  /** A path of the agent. With neither of the two it is a directory that lasts as long as the tasks of the instance. */
+  /**
+   * A path on the agent. Without `host` or `persistent`, the volume is ephemeral and lasts as long as the instance's
+   * tasks.
+   */
   readonly host?: string | undefined;
   readonly persistent?: PersistentVolume | undefined;
 }

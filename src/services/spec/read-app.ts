@@ -1,6 +1,6 @@
 /**
- * An app as JSON to the one form that everything else works with: old keys, what is left out, parts that change an app that is there, and all
- * rules. Pure.
+ * Parses app JSON into the canonical `AppSpec`: converts deprecated fields, merges partial updates, fills in defaults
+ * and validates. Pure.
  */
 
 import { type CallerDefaults, effectiveDefaults, recordDefaults } from './account-defaults.js';
@@ -22,21 +22,21 @@ import { keepStoredForm } from './stored-form.js';
 import { type OnWarnings, unknownKeyWarnings } from './warnings.js';
 
 export interface ReadAppOptions {
-  /** The app as it is now. */
+  /** The current definition, if the app exists. */
   readonly existing?: AppSpec | undefined;
-  /** What is not given stays as it is; else it gets its default. */
+  /** If true, omitted fields keep their current values instead of getting defaults. */
   readonly isPartial: boolean;
-  /** Where the address says which app is meant: what the JSON says about it does not count. */
+  /** The app id from the URL, which overrides the id in the JSON. */
   readonly id?: string | undefined;
-  /** The group that relative ids are meant in; "/". */
+  /** The group against which relative ids are resolved. Defaults to "/". */
   readonly base?: string | undefined;
-  /** Its top-level group is the only role for new apps. */
+  /** True if new apps must use the name of their top-level group as role. */
   readonly enforceRole?: boolean | undefined;
   readonly defaults?: CallerDefaults | undefined;
   readonly onWarnings?: OnWarnings | undefined;
 }
 
-/** A command that cannot run has ended by then; where there are checks they tell. */
+/** Default `minHealthySeconds` of an app without health checks. A broken command has exited by then. */
 const UNCHECKED_SECONDS = 10;
 
 export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecErrors {
@@ -89,7 +89,10 @@ function isFaults(read: AppJson | readonly Fault[]): read is readonly Fault[] {
   return Array.isArray(read);
 }
 
-/** Clients read an app, change it and send it back, and know nothing of rollouts: only who names it changes it. */
+/**
+ * Returns the rollout settings. They change only if the request names `rollout`, because Marathon clients drop the
+ * field in a read-modify-write.
+ */
 export function rolloutOf(
   json: unknown,
   { rollout }: Pick<AppJson, 'rollout'>,
@@ -101,7 +104,10 @@ export function rolloutOf(
     : { ...rollout, minHealthySeconds: rollout.minHealthySeconds ?? (isChecked ? 0 : UNCHECKED_SECONDS) };
 }
 
-/** What a part leaves as it is. A command takes the place of another in either form, and ports are those of their kind of network. */
+/**
+ * Returns the fields that a partial update inherits. A new `cmd` or `args` replaces both, and port definitions survive
+ * only on the host network.
+ */
 function keptFor(given: AppJson, existing: AppSpec): AppJson {
   const { args, cmd, portDefinitions, ...others } = existing as unknown as AppJson;
   const isCommandGiven = given.cmd !== undefined || (given.args ?? []).length > 0;

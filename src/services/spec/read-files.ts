@@ -1,6 +1,6 @@
 /**
- * What one document of a file describes: an app, a pod, a group of them, a job, or a list of them. Whoever reads files knows lines and columns; here they are
- * places in the document. Pure.
+ * Parses one document of a definition file: an app, pod, group or job, or a list of them. Errors carry field paths,
+ * which the caller maps to lines and columns. Pure.
  */
 
 import type { z } from 'zod';
@@ -20,7 +20,7 @@ import { type SpecWarning, unknownKeyWarnings, warningsAt } from './warnings.js'
 type Json = Readonly<Record<string, unknown>>;
 
 export type Definition =
-  /** `json`: as the API takes it, with its absolute id. A pod is an app with `containers`. */
+  /** `json` is the API request body, with an absolute id. A pod is an app with `containers`. */
   | { readonly kind: 'app'; readonly id: string; readonly json: Json; readonly at: Place }
   | { readonly kind: 'job'; readonly id: string; readonly json: Json; readonly at: Place };
 
@@ -30,7 +30,7 @@ export interface ReadFile {
   readonly warnings: readonly SpecWarning[];
 }
 
-/** `textAt`: as `readWritten` takes it. */
+/** Parses a document. `textAt` returns the source text of a scalar, as for `readWritten`. */
 export function readDocument(value: unknown, textAt: (place: Place) => string | undefined): ReadFile {
   const reader = new DocumentReader(textAt);
   reader.read(value, [], '/', []);
@@ -49,7 +49,7 @@ class DocumentReader implements ReadFile {
     this.#textAt = textAt;
   }
 
-  /** `dependencies`: of the groups that it is in. */
+  /** Parses a definition or a list. `dependencies` are inherited from the enclosing groups. */
   read(value: unknown, at: Place, base: string, dependencies: readonly string[]): void {
     if (at.length > MAX_DEPTH) this.faults.push({ at, why: 'groups go too deep' });
     else if (Array.isArray(value))
@@ -115,7 +115,7 @@ class DocumentReader implements ReadFile {
     this.#add(expandApp(written), { id, ...(dependencies.length === 0 ? {} : { dependencies }) }, at);
   }
 
-  /** Its dependencies are always named: a pod keeps those of which nothing is said. */
+  /** Parses a pod. `dependencies` is always set, because omitting it would keep the existing ones. */
   #readPod(value: unknown, at: Place, base: string, before: readonly string[]): void {
     const written = this.#shape(podInFile, value, at);
     if (written !== undefined) this.#add(expandPod(written), idsOf(written, base, before), at);
@@ -138,7 +138,7 @@ class DocumentReader implements ReadFile {
   }
 }
 
-/** Absolute. `before`: what the groups need that it is in. */
+/** Returns the absolute id and dependencies. `before` holds the dependencies of the enclosing groups. */
 function idsOf(written: Pick<AppInFile, 'id' | 'dependencies'>, base: string, before: readonly string[]) {
   const id = absoluteId(written.id, base);
   const own = (written.dependencies ?? []).map((dependency) => absoluteId(dependency, base));

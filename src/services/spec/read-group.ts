@@ -1,6 +1,6 @@
 /**
- * A tree of groups and apps, as Marathon's clients send it, to what changes by it. A list that is there stands for all that is to be there: what it
- * does not name goes. A list that is not there leaves everything as it is. Pure.
+ * Parses a Marathon group tree into the changes that it implies. A list that is present is authoritative, so members
+ * missing from it are deleted. An absent list changes nothing. Pure.
  */
 import { z } from 'zod';
 import type { CallerDefaults } from './account-defaults.js';
@@ -13,7 +13,7 @@ import { amount, flag, lenient, readShape, someText, text } from './shape.js';
 import { type Fault, isSpecErrors, type Place, SpecErrors } from './spec-errors.js';
 import { isEmpty, type OnWarnings, type SpecWarning, unknownKeyWarnings, warningsAt } from './warnings.js';
 
-/** What is kept of a group; one without it is just the beginning of ids. */
+/** The stored settings of a group. A group without them is only an id prefix. */
 export interface GroupNote {
   readonly id: string;
   readonly dependencies: readonly string[];
@@ -30,13 +30,13 @@ export interface GroupsNow {
 }
 
 export type GroupUpdate =
-  /** null: it is to go. */
+  /** The new apps and group settings by id; null means delete. */
   | {
       readonly kind: 'tree';
       readonly apps: ReadonlyMap<string, AppSpec | null>;
       readonly groups: ReadonlyMap<string, GroupNote | null>;
     }
-  /** Back to what it was then. */
+  /** A rollback to the given version. */
   | { readonly kind: 'version'; readonly version: string };
 
 export const sentGroup = lenient.fields({
@@ -54,7 +54,7 @@ type GroupJson = z.output<typeof sentGroup>;
 
 const MAX_DEPTH = 50;
 
-/** `base`: the group that a relative id is meant in, or the group itself where the JSON has no id. */
+/** Parses a group update. `base` resolves a relative id, and is the target group if the JSON has no id. */
 export function readGroup(json: unknown, base: string, now: GroupsNow): GroupUpdate | SpecErrors {
   const read = readShape<GroupJson>(sentGroup, json);
   if (Array.isArray(read)) return new SpecErrors('type', read);
@@ -84,7 +84,7 @@ class TreeReader {
   readonly #isSentBack: boolean;
   readonly #apps = new Map<string, AppSpec | null>();
   readonly #groups = new Map<string, GroupNote | null>();
-  /** What the lists name, by the group that they are of. */
+  /** The member ids that the request lists, by parent group. */
   readonly #appsOf = new Map<string, ReadonlySet<string>>();
   readonly #groupsOf = new Map<string, ReadonlySet<string>>();
   readonly #typeFaults: Fault[] = [];
@@ -148,7 +148,7 @@ class TreeReader {
     this.#now.onWarnings?.(warningsAt(at, warnings));
   }
 
-  /** Whether apps below have to take the role of their top-level group. */
+  /** Records a group's settings. Returns whether its apps must use the role of their top-level group. */
   #note(
     id: string,
     { dependencies, enforceRole }: Pick<GroupJson, 'dependencies' | 'enforceRole'>,
@@ -203,21 +203,21 @@ class TreeReader {
   }
 
   #dropUnnamed(): void {
-    // No list names a pod: it goes with its group only.
+    // Pods are not listed in a group update, so a pod is deleted only with its group.
     for (const [id, { pod }] of this.#now.apps)
       if (pod === undefined ? this.#isDropped(id, this.#appsOf) : this.#isDropped(parentOf(id), this.#groupsOf))
         this.#apps.set(id, null);
     for (const id of this.#now.groups.keys()) if (this.#isDropped(id, this.#groupsOf)) this.#groups.set(id, null);
   }
 
-  /** Whether a list leaves it out, or a group that it is in. */
+  /** Whether `id` or one of its ancestor groups is missing from a list in the request. */
   #isDropped(id: string, named: ReadonlyMap<string, ReadonlySet<string>>): boolean {
     if (id === '/') return false;
     const parent = parentOf(id);
     return named.get(parent)?.has(id) === false || this.#isDropped(parent, this.#groupsOf);
   }
 
-  /** Those that any app will be below. */
+  /** Returns the groups that will contain at least one app after the update. */
   #groupsWithApps(): ReadonlySet<string> {
     const found = new Set<string>();
     const add = (app: string): void => {

@@ -1,4 +1,4 @@
-/** A job as Metronome's clients and people write it, to the one form that everything else works with. Pure. */
+/** Parses job JSON from Metronome clients and definition files into the canonical `JobSpec`. Pure. */
 import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
 import { type JobSpec, type RunSpec, type Schedule, UNLIMITED_RETRIES } from '../jobs/job-spec.js';
 import { dialectToStore } from '../jobs/schedule/cron-dialect.js';
@@ -79,7 +79,7 @@ export function lacksValue({ operator, value }: Placement): boolean {
   return value === undefined && ['EQ', 'IS', 'LIKE', 'UNLIKE'].includes(operator.toUpperCase());
 }
 
-/** EQ is Metronome's older word. */
+/** Converts a Metronome constraint. EQ is its deprecated name for IS. */
 function placementOf({ attribute, operator, value }: Placement): Constraint {
   const word = operator.toUpperCase() === 'EQ' ? 'IS' : operator;
   return constraintOf(value === undefined ? [attribute, word] : [attribute, word, value]);

@@ -1,4 +1,4 @@
-/** A pod as JSON to the one form that everything else works with: an app with `pod`. Pure. */
+/** Parses pod JSON into the canonical form, an `AppSpec` with `pod` set. Pure. */
 import { effectiveDefaults, recordDefaults } from './account-defaults.js';
 import { absoluteId } from './app-id.js';
 import { rolesFor } from './app-roles.js';
@@ -20,7 +20,7 @@ import { writePod } from './write-pod.js';
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** What a part may change of a pod. */
+/** The pod fields that a partial update may change. */
 const IN_PARTS: ReadonlySet<string> = new Set(['id', 'instances', 'rollout']);
 
 export function readPod(
@@ -55,7 +55,10 @@ export function readPod(
   return keepStoredForm(spec, existing);
 }
 
-/** For commands and files, to which both are apps: what has `containers` is a pod. */
+/**
+ * Parses a definition as a pod if it has `containers`, and otherwise as an app. Used for the CLI and files, which treat
+ * both alike.
+ */
 export function readAppOrPod(json: Json, options: ReadAppOptions): AppSpec | SpecErrors {
   const { existing, id = json.id, isPartial } = options;
   const isPod = existing?.pod !== undefined;
@@ -79,7 +82,10 @@ function changePod(json: Json, existing: AppSpec, options: ReadAppOptions): AppS
   );
 }
 
-/** Marathon's pods have no dependencies: who sends one back has not seen them. */
+/**
+ * Converts pod-level fields to app fields. Omitted dependencies are retained, because Marathon's pod responses do not
+ * include them.
+ */
 function appKeysOf(pod: PodJson, existing: AppSpec | undefined): AppJson {
   const { backoff, killSelection, placement, unreachableStrategy, upgrade } = pod.scheduling ?? {};
   const { acceptedResourceRoles = [], constraints = [] } = placement ?? {};
@@ -108,7 +114,7 @@ function appKeysOf(pod: PodJson, existing: AppSpec | undefined): AppJson {
   };
 }
 
-/** Only in a named network an endpoint may do without a port of the agent. */
+/** Gives every endpoint a host port, unless the pod is on a named container network. */
 function withHostPorts(container: PodContainer, networks: readonly AppNetwork[]): PodContainer {
   if (networks.some(({ mode }) => mode === 'container')) return container;
   const endpoints = container.endpoints.map((one) => ({ ...one, hostPort: one.hostPort ?? 0 }));

@@ -1,4 +1,6 @@
-/** Apps with persistent volumes: what they may ask for, and what stays as it is once something is reserved for them. Pure. */
+/**
+ * Validates apps with persistent volumes, including the fields that cannot change once resources are reserved. Pure.
+ */
 import { validateId } from '../../wire/validation/ids.js';
 import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
 import { taskPrefixOf } from './app-id.js';
@@ -6,16 +8,16 @@ import type { AppSpec } from './app-spec.js';
 import { hasPersistentVolumes, isOnHostNetwork, persistentVolumesOf } from './app-traits.js';
 import type { Fault } from './spec-errors.js';
 
-/** Of those that name none: nothing can be reserved for `*`. The name of the framework. */
+/** Default role of apps with persistent volumes, because `*` cannot have reservations. It equals the framework name. */
 export const RESIDENT_ROLE = 'marathon';
 
-/** Each has a key of its own in the store. */
+/** Maximum number of resident instances per app. Each reservation takes its own store key. */
 const MAX_INSTANCES = 1_000;
-/** Files of every sandbox. */
+/** Names that already exist in every sandbox. */
 const TAKEN: ReadonlySet<string> = new Set(['.', '..', 'stdout', 'stderr']);
 const ANY_UUID = '0'.repeat(36);
 
-/** "shop_db#data#UUID", as Marathon names volumes. */
+/** Returns a persistence id in Marathon's format, such as "shop_db#data#UUID". */
 export function volumeIdOf(appId: string, containerPath: string, uuid: string): string {
   return `${taskPrefixOf(appId)}#${containerPath}#${uuid}`;
 }
@@ -44,7 +46,10 @@ function faultOfPath(appId: string, path: string): string | undefined {
   return validateId(volumeIdOf(appId, path, ANY_UUID), 'with the id of the app it names a directory, and')?.message;
 }
 
-/** What is reserved is as large as it is, for its role; and an app is one with persistent volumes from its beginning to its end, or never. */
+/**
+ * Validates an update against existing reservations, whose size and role are fixed. Persistent volumes cannot be added
+ * to or removed from an existing app.
+ */
 export function residentChangeFaults(spec: AppSpec, before: AppSpec): readonly Fault[] {
   if (!hasPersistentVolumes(before)) {
     const why = 'persistent volumes cannot be added to an app: delete it first, or take another id';
@@ -66,13 +71,13 @@ function volumesText(spec: AppSpec): string {
   return texts.sort().join();
 }
 
-/** On the agent. A service port that is left open stays what it was. */
+/** Whether the host ports are unchanged. A service port of 0 keeps its previous number. */
 function hasSamePorts(spec: AppSpec, before: AppSpec): boolean {
   const [now, then] = [hostPortsOf(spec), hostPortsOf(before)];
   return now.length === then.length && now.every((port, i) => port === then[i] || (port === 0 && spec.requirePorts));
 }
 
-/** 0: any; undefined: that mapping has none. */
+/** Returns the required host ports: 0 for any port, and undefined for a mapping without one. */
 function hostPortsOf(spec: AppSpec): readonly (number | undefined)[] {
   if (isOnHostNetwork(spec)) return spec.portDefinitions.map(({ port }) => (spec.requirePorts ? port : 0));
   return (spec.container?.portMappings ?? []).map(({ hostPort }) => hostPort);

@@ -1,17 +1,17 @@
 /**
- * What shapes of JSON are made of. A shape takes what Marathon's clients send: null is the same as a key that is not there, and unknown keys
- * are left alone. Files of people are read more strictly, so each shape exists in both kinds. Pure.
+ * Building blocks of the Zod schemas. API schemas are lenient, as Marathon clients need: null means absent, and unknown
+ * keys are ignored. Definition files are checked more strictly, so each schema has both variants. Pure.
  */
 import { z } from 'zod';
 import { findNearest, mistakesIn } from '../../base/text/nearest.js';
 import type { Fault, Place } from './spec-errors.js';
 
 export interface Kit {
-  /** An object with these keys. */
+  /** Returns an object schema with these fields. */
   fields<Shape extends z.ZodRawShape>(shape: Shape): z.ZodPreprocess<z.ZodObject<Shape>>;
 }
 
-/** `x-*` is free for whoever writes a file. */
+/** Whether a key is a user extension (`x-*`), which is always allowed. */
 const isFree = (key: string): boolean => key.startsWith('x-');
 
 export const lenient: Kit = {
@@ -50,7 +50,7 @@ function withoutNulls(value: unknown, isLeftOut: (key: string, parent: object) =
   return Object.fromEntries(Object.entries(value).filter(([key, item]) => item !== null && !isLeftOut(key, value)));
 }
 
-/** What others call it. */
+/** Maps field names from other tools to the ones to suggest. */
 const USUAL: Readonly<Record<string, string>> = {
   cmd: 'exec',
   command: 'cmd',
@@ -92,7 +92,7 @@ export const count = z.int().min(0);
 export const seconds = z.int().min(0);
 export const part = z.number().min(0).max(1);
 export const port = z.int().min(0).max(65535);
-/** Of a port: part of a variable's name and of names in DNS. */
+/** Schema of a port name, which is used in environment variable names and DNS names. */
 export const portName = z
   .string()
   .regex(/^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/, 'a name of a port has a to z, 0 to 9 and "-" between them');
@@ -108,10 +108,10 @@ export function anyCase<const Values extends readonly string[]>(values: Values) 
 }
 
 const PROTO = '__proto__';
-/** Zod's records leave that name out, which is text as any other. */
+/** Temporary substitute for the key `__proto__`, which Zod records drop although it is a valid name here. */
 const STAND_IN = `${PROTO}\0`;
 
-/** By names of any kind: variables, labels. */
+/** Returns the schema of a map with arbitrary keys, such as environment variables or labels. */
 export function byName<Value extends z.ZodType>(value: Value) {
   const named = z.record(z.string(), value);
   return z
@@ -134,8 +134,8 @@ export function readShape<Read>(shape: z.ZodType<Read>, value: unknown): Read | 
 }
 
 /**
- * The same of a file, where `1.10` and `0800` may be text, and `"3"` a number. `textAt`: what is written at a place that holds a plain value; undefined:
- * nothing such is there.
+ * Like `readShape`, but coerces a file's scalars to the expected type: `1.10` and `0800` may be strings, and `"3"` a
+ * number. `textAt` returns the source text of the scalar at a path, or undefined if there is none.
  */
 export function readWritten<Read>(
   shape: z.ZodType<Read>,
@@ -193,7 +193,7 @@ function placeOf({ path }: z.core.$ZodIssue): Place {
 
 function faultOf(issue: z.core.$ZodIssue): Fault {
   const at = placeOf(issue);
-  // The key itself is the place, not what it is in.
+  // Point at the unknown key rather than at its parent object.
   const key = issue.code === 'unrecognized_keys' ? issue.keys[0] : undefined;
   return { at: key === undefined ? at : [...at, key], why: issue.message };
 }

@@ -1,6 +1,6 @@
 /**
- * Short forms of files, expanded to what the API takes: named ports, sizes, volumes, one health check, where instances may run. A short form beside
- * the long one is an error, for one of them would be lost. Expanding twice is expanding once. Pure.
+ * Expands the short forms of definition files to API fields: named ports, sizes, volumes, a health check and placement.
+ * Using both a short form and its long form is an error, because one would be lost. Expansion is idempotent. Pure.
  */
 
 import type { DockerImage } from './app-spec.js';
@@ -14,7 +14,7 @@ type Json = Readonly<Record<string, unknown>>;
 export interface Expanded {
   readonly json: Json;
   readonly faults: readonly Fault[];
-  /** Where something of `json` is in the file, by its key: the short form that it was made of. */
+  /** Maps each generated key of `json` to the short form that it came from, for error positions. */
   readonly origins: ReadonlyMap<string, string>;
 }
 
@@ -50,7 +50,7 @@ export function expandApp(app: AppInFile): Expanded {
   if (grace !== undefined) set('taskKillGracePeriodSeconds', grace, 'grace');
   if (Array.isArray(ports)) json.ports = ports;
   else if (ports !== undefined) nameThePorts(ports, json, set);
-  // After the ports: a container that is there for volumes only has no network of its own.
+  // Add volumes after ports, so that a container that exists only for volumes stays on the host network.
   if (volumes !== undefined && !addVolumes(volumes, json))
     faults.push({ at: ['volumes'], why: 'it cannot stand beside "container.volumes", which says the same at length' });
   if (volumes !== undefined && long.container === undefined && image === undefined) origins.set('container', 'volumes');
@@ -77,7 +77,7 @@ function addImageOptions(options: ImageOptions, json: Record<string, unknown>): 
   return validateImageOptions(options, docker !== undefined);
 }
 
-/** How many there are is `instances` from here on, as of an app. */
+/** Expands a pod's short forms, and moves its instance count to `instances`, as in apps. */
 export function expandPod(pod: PodInFile): Expanded {
   const { rollout, spread, unique, where, ...long } = pod;
   const json: Record<string, unknown> = { ...long, ...(rollout && { rollout: expandRollout(rollout) }) };
@@ -95,7 +95,7 @@ export function expandPod(pod: PodInFile): Expanded {
   };
 }
 
-/** `short`: the first key that they were made of. */
+/** Expands `spread`, `unique` and `where` to constraints. `short` is the first of these keys that is present. */
 function expandPlaces({ spread, unique, where }: Pick<AppInFile, 'spread' | 'unique' | 'where'>) {
   const constraints = [
     ...(spread ?? []).map((field) => [field, 'GROUP_BY']),
@@ -106,7 +106,8 @@ function expandPlaces({ spread, unique, where }: Pick<AppInFile, 'spread' | 'uni
 }
 
 /**
- * Of the agent; 0: any. What has a network of its own, as images with ports have, listens there to the same number always, and the agent's port is any.
+ * Expands named ports. Without a container they are host ports, where 0 means any. With one they are fixed container
+ * ports, mapped to dynamic host ports.
  */
 function nameThePorts(
   ports: Readonly<Record<string, number>>,
@@ -130,7 +131,10 @@ function nameThePorts(
   json.networks ??= [{ mode: 'container/bridge' }];
 }
 
-/** Persistent ones. Each has a name in the sandbox; a path in an image is shown a volume that is named after it. False: there are some already. */
+/**
+ * Adds persistent volumes. An absolute path gets a sandbox volume named after it, which is mounted at that path.
+ * Returns false if the container already has volumes.
+ */
 function addVolumes(sizes: Readonly<Record<string, number>>, json: Record<string, unknown>): boolean {
   const container = (json.container ?? { type: 'MESOS' }) as Json;
   if (Array.isArray(container.volumes) && container.volumes.length > 0) return false;
@@ -150,7 +154,7 @@ function portNamesOf({ container, portDefinitions }: Json): readonly (string | u
 
 const KINDS = { http: 'HTTP', https: 'HTTPS', tcp: 'TCP', cmd: 'COMMAND' } as const;
 
-/** Or what is wrong with it. */
+/** Expands the `health` short form, or returns an error message. */
 function expandHealth(health: HealthInFile, names: readonly (string | undefined)[]): Json | string {
   const { cmd, failures, grace, http, https, interval, port, timeout } = health;
   const kinds = (['http', 'https', 'tcp', 'cmd'] as const).filter((key) => (health[key] ?? false) !== false);

@@ -1,4 +1,7 @@
-/** What is wrong with a definition, and where; clients of Marathon read it as `{message, details: [{path, errors}]}`. */
+/**
+ * Validation errors of a definition, with their field paths. Marathon clients read them as `{message, details: [{path,
+ * errors}]}`.
+ */
 
 export type Place = readonly (string | number)[];
 
@@ -8,13 +11,13 @@ export interface Fault {
 }
 
 export class SpecErrors {
-  /** `kind`: what is written is not of its kind (text, a number), or breaks a rule. */
+  /** `kind` is 'type' for a schema mismatch and 'rule' for a failed semantic check. */
   constructor(
     readonly kind: 'type' | 'rule',
     readonly faults: readonly Fault[],
   ) {}
 
-  /** As Marathon says it. */
+  /** Marathon's top-level message for this kind of error. */
   get message(): string {
     return this.kind === 'type' ? 'Invalid JSON' : 'Object is not valid';
   }
@@ -35,7 +38,7 @@ export function isSpecErrors(value: unknown): value is SpecErrors {
   return value instanceof SpecErrors;
 }
 
-/** `/healthChecks(0)/path`; the whole is `/`. */
+/** Formats a field path such as `/healthChecks(0)/path`. The root is `/`. */
 function pathOf(at: Place): string {
   return at.length === 0 ? '/' : at.map((step) => (typeof step === 'number' ? `(${step})` : `/${step}`)).join('');
 }

@@ -1,6 +1,6 @@
 /**
- * An app as Marathon writes it, for clients that make an object of every key and take no other: nothing of ours is in it, what is unset or
- * empty is left out, except where Marathon writes an empty value, which clients read without checking. Pure.
+ * Serializes an app in Marathon's format. Strict clients reject unknown fields, so mesoctl extensions are omitted.
+ * Unset and empty values are omitted too, except where Marathon writes an empty value that clients rely on. Pure.
  */
 import type { AppContainer, AppSpec, AppVolume, HealthCheck, PortDefinition, PortMapping } from './app-spec.js';
 import { hasPersistentVolumes, isOnHostNetwork } from './app-traits.js';
@@ -55,7 +55,7 @@ export function writeApp(app: AppSpec): AppObject {
   };
 }
 
-/** Without the keys that say nothing: JSON would leave them out, too, but not whoever compares. */
+/** Removes undefined properties. JSON would omit them anyway, but they affect comparisons. */
 function given(fields: object): Record<string, unknown> {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
 }
@@ -91,7 +91,9 @@ function writeVolume(volume: AppVolume): object {
   return { ...volume, persistent: given(volume.persistent) };
 }
 
-/** 1xx is a matter of HTTP checks that are made here. */
+/**
+ * Serializes a health check. `ignoreHttp1xx` is included if it is true or if the scheduler runs the check over HTTP(S).
+ */
 export function writeHealthCheck({ ignoreHttp1xx, ...check }: HealthCheck): object {
   const isHttp = check.protocol === 'HTTP' || check.protocol === 'HTTPS';
   return given({ ...check, ignoreHttp1xx: isHttp || ignoreHttp1xx ? ignoreHttp1xx : undefined });

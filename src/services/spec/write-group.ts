@@ -9,13 +9,13 @@ export interface GroupObject<App> {
   readonly groups: readonly GroupObject<App>[];
   readonly pods: readonly object[];
   readonly version: string;
-  /** Only where it is so: strict clients do not know the key. */
+  /** Present only if true, because strict clients do not know this field. */
   readonly enforceRole?: true;
 }
 
 /**
- * The group `id` with all below it; undefined: there is none. `apps`, `pods`: by id, as they are to be shown. Groups are those that something is in, and
- * those with a note.
+ * Builds the tree of group `id`, or returns undefined if it does not exist. `apps` and `pods` hold the serialized
+ * members by id. A group exists if it has members or stored settings.
  */
 export function writeGroup<App>(
   id: string,
@@ -50,7 +50,7 @@ export function writeGroup<App>(
   return write(id);
 }
 
-/** Those below `top`, by the group that each is in. */
+/** Groups the items below `top` by their parent group. */
 function byGroup<Item>(items: ReadonlyMap<string, Item>, top: string): ReadonlyMap<string, readonly Item[]> {
   const found = new Map<string, Item[]>();
   for (const [id, item] of items) {

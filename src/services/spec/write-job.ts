@@ -1,6 +1,6 @@
 /**
- * A job as Metronome writes it. What it has no word for (how often a run is tried again, the role) is not there; who sends a job back as it was read
- * keeps it (`keptOfJob`). Pure.
+ * Serializes a job in Metronome's format. Fields that Metronome lacks, such as the retry count and the role, are
+ * omitted; `keptOfJob` preserves them when a client sends the job back. Pure.
  */
 import type { JobSpec, RunSpec } from '../jobs/job-spec.js';
 
@@ -47,7 +47,10 @@ function writeRun(run: RunSpec): object {
   };
 }
 
-/** `spec` as a client without words for it sent it, with what `before` has and the client did not change. `json`: what it sent. */
+/**
+ * Returns `spec` with the fields of `before` that Metronome clients cannot express, unless the request body `json`
+ * changes them.
+ */
 export function keptOfJob(spec: JobSpec, before: JobSpec, json: unknown): JobSpec {
   const sent = (json as { readonly run?: { readonly retries?: unknown; readonly role?: unknown } }).run ?? {};
   const isSamePolicy = spec.run.retries > 0 === before.run.retries > 0;

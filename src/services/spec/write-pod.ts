@@ -1,4 +1,4 @@
-/** A pod as Marathon writes it: nothing of ours is in it, and what is unset or empty is left out. Pure. */
+/** Serializes a pod in Marathon's format, without mesoctl extensions and without unset or empty values. Pure. */
 import { present } from '../../base/assert.js';
 import type { AppSpec } from './app-spec.js';
 

@@ -11,11 +11,11 @@ import type { Cost } from './store-space.js';
 const FREE: Cost = { bytes: 0, keys: 0 };
 /** What a record holds in addition to a definition: its key, versions, the rollout and its part of a deployment. */
 const RECORD_BYTES = 512;
-/** Instances are deflated together, and they are nearly equal. */
+/** Estimated size of one instance. It is small because similar instances are compressed together. */
 const INSTANCE_BYTES = 100;
-/** The app, its history and the first page of its instances. */
+/** Store keys of a new app: the app, its history and the first page of instances. */
 const KEYS_OF_AN_APP = 3;
-/** The job and its history. */
+/** Store keys of a new job: the job and its history. */
 const KEYS_OF_A_JOB = 2;
 
 export function costOfChange(change: Change, view: Pick<ServicesView, 'apps' | 'groups'>): Cost {

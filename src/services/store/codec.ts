@@ -1,6 +1,6 @@
 /**
- * Records as bytes: JSON, deflated where that is worth its time. The first byte names the form, so that a later version can have another one
- * and this one says so instead of misreading it.
+ * Encodes records as JSON, compressed if large. The first byte identifies the format, so a format from a later release
+ * causes an error rather than being misread.
  */
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { MesoError } from '../../base/error.js';
@@ -8,13 +8,13 @@ import { MesoError } from '../../base/error.js';
 const PLAIN = 1;
 const DEFLATED = 2;
 const IN_PARTS = 3;
-/** Of one value in the store. */
+/** Maximum size of one value in the store. */
 export const MAX_VALUE_BYTES = 256 * 1024;
-/** To make a compressor takes longer than to write as many bytes. */
+/** Compression threshold. Below it, creating a compressor costs more than writing the bytes. */
 const WORTH_DEFLATING_BYTES = 4 * 1024;
-/** Instances of an app, and its versions, are nearly equal: the fastest level finds that as well. */
+/** The fastest deflate level is enough, because an app's instances and versions are nearly identical. */
 const LEVEL = 1;
-/** Nothing that was written in one value is larger. */
+/** Limit on the decompressed size of a value. No stored value exceeds it. */
 const MAX_TEXT_BYTES = 256 * 1024 * 1024;
 
 export function encodeValue(value: unknown): Uint8Array {
@@ -34,7 +34,7 @@ export function decodeValue(key: string, bytes: Uint8Array): unknown {
   });
 }
 
-/** Where the bytes of a value are that is too large for its key (value-parts.ts). */
+/** Reference to the chunks of a value that is too large for one key (value-parts.ts). */
 export interface Parts {
   readonly number: number;
   readonly count: number;
@@ -44,7 +44,7 @@ export function encodeParts(parts: Parts): Uint8Array {
   return Buffer.concat([Buffer.of(IN_PARTS), Buffer.from(JSON.stringify(parts))]);
 }
 
-/** undefined: it is the value itself. */
+/** Decodes a chunk reference. Returns undefined for an ordinary value. */
 export function decodeParts(bytes: Uint8Array): Parts | undefined {
   return bytes[0] === IN_PARTS ? JSON.parse(Buffer.from(bytes.subarray(1)).toString('utf8')) : undefined;
 }

@@ -1,18 +1,18 @@
 /**
- * Instances of an app share keys: 200 of them in each. Most are nearly equal, and a takeover reads some thousand values instead of a hundred
- * thousand.
+ * Packs an app's instances into pages of 200 per store key. They compress well, and a takeover reads a few thousand
+ * values instead of a hundred thousand.
  *
- * Invariants: an instance stays on its page as long as it is kept; a page without instances is forgotten when it has been written.
+ * Invariants: an instance never moves to another page. An empty page is dropped once its deletion has been encoded.
  */
 import type { Instance } from '../core/model.js';
 
 const PER_PAGE = 200;
-/** A page is written whenever one of its instances changes, so those with many ports share it with fewer. */
+/** Limits the page size for instances with many ports, because the whole page is rewritten whenever one changes. */
 const PORTS_PER_PAGE = 10_000;
 
-/** What a takeover needs; all else tasks and checks tell again. */
+/** The stored part of an instance. Status updates and checks restore the rest after a takeover. */
 export type KeptInstance = Omit<Instance, 'health' | 'isHealthy' | 'isReady' | 'readiness' | 'task' | 'containers'> & {
-  /** Left out: no. */
+  /** Omitted if the instance is not ready. */
   readonly isReady?: true | undefined;
 };
 
@@ -30,20 +30,20 @@ export class InstancePages {
   readonly #byInstance = new Map<string, Page>();
   readonly #byApp = new Map<string, Map<number, Page>>();
 
-  /** As it was read. */
+  /** Adds a page that was read from the store. */
   add(appId: string, number: number, instances: readonly KeptInstance[]): void {
     const page = this.#pageAt(appId, number);
     for (const instance of instances) this.#place(page, instance);
   }
 
-  /** Returns the page that is to be written. */
+  /** Adds or updates an instance, and returns the page to write. */
   put(instance: Instance): InstancePage {
     const page = this.#byInstance.get(instance.id) ?? this.#pageWithRoom(instance);
     this.#place(page, keptOf(instance));
     return page;
   }
 
-  /** The same; undefined: it was not kept. */
+  /** Removes an instance and returns the page to write, or undefined if it was not stored. */
   remove(id: string): InstancePage | undefined {
     const page = this.#byInstance.get(id);
     this.#byInstance.delete(id);
@@ -51,7 +51,7 @@ export class InstancePages {
     return page;
   }
 
-  /** After an empty one was written. */
+  /** Drops the page if it is empty. Call it after encoding the page. */
   forget({ appId, instances, number }: InstancePage): void {
     if (instances.size > 0) return;
     const pages = this.#byApp.get(appId);

@@ -1,8 +1,8 @@
 /**
- * Between the records of the core and the keys and values of the store: what a change of records means for them, and what was read of them.
- * Knows what is kept, because several records share a key.
+ * Converts between core records and store keys and values. It is stateful, because several records can share a key.
  *
- * Invariants: whatever was encoded is decoded to the same records, but for what is not kept of instances; no value is larger than the store takes.
+ * Invariants: decoding returns the records that were encoded, except for the instance fields that are not stored. No
+ * value exceeds the store's size limit.
  */
 import type { Deployment, Instance } from '../core/model.js';
 import type { RecordName, ServicesEffect, StoredRecord } from '../core/protocol.js';
@@ -19,7 +19,7 @@ export type RecordChange = Extract<ServicesEffect, { readonly type: 'persist' }>
 type Originals = Deployment['original'];
 type DeploymentHead = Omit<Deployment, 'original'>;
 
-/** Forms of values, by the beginning of their keys. */
+/** The value of an `instances/` key. */
 interface KeptInstances {
   readonly appId: string;
   readonly number: number;
@@ -30,27 +30,29 @@ interface KeptOriginals {
   readonly original: Originals;
 }
 
-/** What a deployment changed is written once, its progress with each step: apps of one value. */
+/**
+ * Number of a deployment's original apps per value. They are written once, while its progress is written at every step.
+ */
 const ORIGINALS_PER_VALUE = 50;
 const LEAST_KEPT = 0.75;
 /** The limit of an app's history while the store is over its capacity. Scaling and restarting are never refused, and each adds a version. */
 const SHORT_HISTORY_BYTES = 8 * 1024;
-/** Versions, times, who changed it. */
+/** Allowance for a record's metadata: versions, timestamps and author. */
 const BESIDE_DEFINITION_BYTES = 4 * 1024;
 
-/** Each of some 10 to 1,000 us. */
+/** Number of values decoded per slice. Each takes about 10 to 1,000 µs. */
 const VALUES_OF_A_SLICE = 50;
 
 export interface DecodedRecords {
   readonly records: readonly StoredRecord[];
-  /** Keys that belong to nothing. */
+  /** Orphaned keys, which the caller should delete. */
   readonly leftovers: readonly string[];
 }
 
 export class KeptRecords {
   readonly #pages = new InstancePages();
   readonly #parts = new ValueParts();
-  /** By deployment. */
+  /** The stored original apps, by deployment id. */
   readonly #originals = new Map<string, Originals>();
   readonly #isOverCapacity: () => boolean;
 
@@ -58,7 +60,7 @@ export class KeptRecords {
     this.#isOverCapacity = isOverCapacity;
   }
 
-  /** In the order in which the keys are first touched. */
+  /** Converts record changes to key changes, in the order in which keys are first touched. */
   encode(changes: readonly RecordChange[]): KeyChanges {
     const out = new Map<string, Uint8Array | undefined>();
     const pages = new Set<InstancePage>();
@@ -75,7 +77,10 @@ export class KeptRecords {
     return this.#parts.split(out);
   }
 
-  /** All that the store has, once, first: in slices, because of many it takes seconds. */
+  /**
+   * Decodes the entire store. Call it once, before `encode`. It yields between slices, because a large store takes
+   * seconds.
+   */
   *decode(stored: Iterable<Entry>): Generator<undefined, DecodedRecords, undefined> {
     const { entries, leftovers } = this.#parts.join(stored);
     const records: StoredRecord[] = [];
@@ -176,7 +181,10 @@ export class KeptRecords {
   }
 }
 
-/** Whether a record with this definition is one value: larger ones would be written in parts with each change of their app. */
+/**
+ * Whether a record with this definition fits into one value. A larger one would be rewritten in chunks at every change
+ * of its app.
+ */
 export function isStorable(definition: unknown): boolean {
   return encodeValue(definition).length <= MAX_VALUE_BYTES - BESIDE_DEFINITION_BYTES;
 }
@@ -197,7 +205,7 @@ function encodeWhatFits<T>(
   }
 }
 
-/** By their order, which stays: the record is never changed. */
+/** Splits the original apps into pages. The split is stable, because the record is immutable. */
 function inPages(original: Originals): readonly Originals[] {
   const entries = Object.entries(original);
   return Array.from({ length: Math.ceil(entries.length / ORIGINALS_PER_VALUE) }, (_, page) =>

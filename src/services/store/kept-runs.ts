@@ -1,4 +1,4 @@
-/** The history of a job in one value: most of its runs had the same definition, which is written once, and read as one object. */
+/** Stored form of a job's run history. Most runs share a definition, which is stored once and loaded as one object. */
 import type { JobSpec } from '../jobs/job-spec.js';
 import type { JobRecord, Run } from '../jobs/protocol.js';
 
@@ -6,7 +6,7 @@ type RunsRecord = Extract<JobRecord, { readonly kind: 'runs' }>;
 
 export interface KeptRuns extends Omit<RunsRecord, 'runs'> {
   readonly specs: readonly JobSpec[];
-  /** `spec`: its place in `specs`. */
+  /** Each run's `spec` is an index into `specs`. */
   readonly runs: readonly (Omit<Run, 'spec'> & { readonly spec: number })[];
 }
 

@@ -1,4 +1,4 @@
-/** Under which key of the store a record is. A value says itself what it is of, so a key only has to be its own. */
+/** Store keys of records. Values are self-describing, so a key only needs to be unique. */
 import { createHash } from 'node:crypto';
 import type { RecordName } from '../core/protocol.js';
 
@@ -10,11 +10,11 @@ export const FRAMEWORK_KEY = 'framework';
 export const STAGED_VALUE_PREFIX = 'part/-1/';
 export const STAGED_DELETIONS_PREFIX = 'part/-2/';
 export const RECEIPT_PREFIX = 'part/-3/';
-/** Keys hold 512 bytes; what stands around an id takes less than the rest. */
+/** Maximum size of an id within a key. Keys are limited to 512 bytes, including prefix and suffix. */
 const MAX_ID_BYTES = 400;
 const KEPT_CHARS = 200;
 
-/** All but instances, which share keys (instance-pages.ts). */
+/** Returns a record's key. Instances are excluded, because they share keys (instance-pages.ts). */
 export function keyOf(name: Exclude<RecordName, { readonly kind: 'instance' }>): string {
   const id = idIn(name.id);
   return name.kind === 'run' ? `run/${idIn(name.jobId)}/${id}` : `${name.kind}/${id}`;
@@ -32,12 +32,14 @@ export function keyOfPart(number: number, at: number): string {
   return `part/${number}/${at}`;
 }
 
-/** undefined: no key of a part. */
+/** Returns the number in a `part/` key, or undefined for any other key. */
 export function numberOfPart(key: string): number | undefined {
   return key.startsWith('part/') ? Number(key.split('/')[1]) : undefined;
 }
 
-/** "/shop/web" is shop/web. Nothing bounds the ids of apps: of a long one its beginning stays readable. */
+/**
+ * Converts an id for use in a key: "/shop/web" becomes "shop/web". A very long id is truncated and gets a hash suffix.
+ */
 function idIn(id: string): string {
   const name = id.replace(/^\//, '');
   if (Buffer.byteLength(name) <= MAX_ID_BYTES) return name;

@@ -1,15 +1,16 @@
 /**
- * A value that is larger than the store takes is kept in parts, and its own key says in which. No bound on what people write could promise that a
- * value fits: instances share one, so do the apps of a deployment, and agents decide what is in them, too.
+ * Splits a value that exceeds the store's limit into chunks, which its own key then references. Input limits cannot
+ * guarantee that a value fits: instances share a value, as do a deployment's apps, and agents supply some of the
+ * content.
  *
- * Invariant: parts are never changed. They are written before the key that names them and go after it, so wherever a step in several writes is cut
- * off, the key has its old value or its new one.
+ * Invariant: chunks are immutable. They are written before the key that references them and deleted after it, so an
+ * interrupted step leaves either the old value or the new one.
  */
 import { present } from '../../base/assert.js';
 import { decodeParts, encodeParts, MAX_VALUE_BYTES, type Parts } from './codec.js';
 import { keyOfPart, numberOfPart } from './record-keys.js';
 
-/** undefined: the key goes. */
+/** New values by store key; undefined deletes the key. */
 export type KeyChanges = ReadonlyMap<string, Uint8Array | undefined>;
 
 export interface Entry {
@@ -19,10 +20,10 @@ export interface Entry {
 
 export class ValueParts {
   readonly #byKey = new Map<string, Parts>();
-  /** Above all in the store, also those that are left over: they may be deleted at any time. */
+  /** The next chunk set number. It exceeds all stored ones, including orphans, which may be deleted at any time. */
   #nextNumber = 0;
 
-  /** To be written in their order. */
+  /** Splits oversized values. The returned changes must be written in order. */
   split(changes: KeyChanges): KeyChanges {
     const out = new Map<string, Uint8Array | undefined>();
     for (const [key, value] of changes) {
@@ -41,7 +42,7 @@ export class ValueParts {
     return out;
   }
 
-  /** All that the store has, once, first. `leftovers`: parts that no key names. */
+  /** Reassembles all stored values. Call it once, before `split`. `leftovers` are unreferenced chunks. */
   join(stored: Iterable<Entry>): { readonly entries: readonly Entry[]; readonly leftovers: readonly string[] } {
     const unused = new Map<string, Uint8Array>();
     const others: Entry[] = [];
