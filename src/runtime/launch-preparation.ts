@@ -67,7 +67,7 @@ export class LaunchPreparation {
       logger: options.logger,
       isAgentRoot: machine.agent.uid === 0,
       supervisorPath: options.supervisorPath,
-      hasLinks: () => this.#hasLinks(),
+      hasLinks: () => this.hasLinks(),
     });
   }
 
@@ -154,7 +154,7 @@ export class LaunchPreparation {
     const { agent } = this.#machine;
     const user = identity?.user ?? hostUser ?? { ...agent, groups: [] };
     // The mode that a volume takes from an image may let any user in.
-    if (identity !== undefined) await closeVolumes(persistentDirectories(spec), () => this.#hasLinks());
+    if (identity !== undefined) await closeVolumes(persistentDirectories(spec), () => this.hasLinks());
     const userMap = identity?.userMap ?? (await this.#findUserMap(spec, user));
     const owner = userMap === undefined ? user : outsideOf(user, userMap);
     // Through an idmapped mount, an ordinary host user could leave setuid programs of the real root on the disk.
@@ -184,7 +184,7 @@ export class LaunchPreparation {
     const mounts = this.#machine.isolation.includes('namespaces/mnt');
     if (!mounts) await openVolumes(directories);
     if (userMap === undefined) return undefined;
-    if (mounts) await closeVolumes(directories, () => this.#hasLinks());
+    if (mounts) await closeVolumes(directories, () => this.hasLinks());
     const { logger, supervisorPath = getSupervisorPath() } = this.#options;
     const reason = mounts ? await findIdsLack(directories, supervisorPath) : 'they are links without namespaces/mnt';
     if (reason === undefined) return userMap;
@@ -196,7 +196,7 @@ export class LaunchPreparation {
   }
 
   /** Whether a running container lacks a mount namespace, and so may reach its volumes through symbolic links. */
-  #hasLinks(): boolean {
+  hasLinks(): boolean {
     const own = readlinkSync('/proc/self/ns/mnt');
     return [...this.#running.values()].some(({ initPid }) => {
       try {

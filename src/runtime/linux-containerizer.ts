@@ -82,6 +82,8 @@ export interface LinuxContainerizer extends Containerizer {
   readonly isolation: readonly string[];
   /** Pid of the launcher process; undefined while it is being started again. */
   readonly launcherPid: number | undefined;
+  /** Whether tasks may reach their persistent volumes through symlinks, which needs `volumes/roles` to be open. */
+  usesVolumeLinks(): boolean;
 }
 
 /**
@@ -123,6 +125,10 @@ class RunningContainerizer implements LinuxContainerizer {
 
   get isolation(): readonly string[] {
     return this.machine.isolation;
+  }
+
+  usesVolumeLinks(): boolean {
+    return !this.isolation.includes('namespaces/mnt') || this.#preparation.hasLinks();
   }
 
   get projects(): ProjectCounts | undefined {

@@ -64,8 +64,18 @@ export function subordinateUserMap(user: UserIds, hostUser: Owner): UserMap {
       'LAUNCH_FAILED',
       `cannot use the id ${unmapped}: a task that may not run as root has a user namespace with the ids 0 to ${IDS - 1}. Choose another user`,
     );
-  const others = lineOf({ start: 1, end: IDS }, SHIFT + (hostUser.uid % SUBORDINATE_RANGES) * IDS);
+  const others = lineOf({ start: 1, end: IDS }, firstSubordinateId(hostUser));
   return { uidMap: `0 ${hostUser.uid} 1\n${others}`, gidMap: `0 ${hostUser.gid} 1\n${others}`, denySetgroups: false };
+}
+
+/** Whether `id` is in the range that `subordinateUserMap` gives to the containers of `hostUser`. */
+export function isSubordinateId(id: number, hostUser: Owner): boolean {
+  const first = firstSubordinateId(hostUser);
+  return id >= first && id < first + IDS;
+}
+
+function firstSubordinateId({ uid }: Owner): number {
+  return SHIFT + (uid % SUBORDINATE_RANGES) * IDS;
 }
 
 interface Range {

@@ -29,7 +29,7 @@ export async function createAgentContainerizer(
   if (process.getuid?.() === 0 && mesos.isolation.includes('namespaces/user')) announceWay(config.workDir, logger);
   if (config.containerizers.includes('lxc')) announceLxc(mesos.isolation, logger);
   const engine = new EngineClient(config.dockerSocket);
-  const docker = await createDockerContainerizer(config, engine, options);
+  const docker = await createDockerContainerizer(config, engine, options, () => mesos.usesVolumeLinks());
   if (config.containerizers.includes('docker')) void announceEngine(engine, logger);
   return new Containerizers({ enabled: config.containerizers, mesos, others: { docker } });
 }
@@ -68,6 +68,7 @@ async function createDockerContainerizer(
   config: AgentConfig,
   engine: Engine,
   options: LinuxContainerizerOptions,
+  usesVolumeLinks: () => boolean,
 ): Promise<DockerContainerizer> {
   const recordDir = join(checkpointDirectory(config.workDir), 'docker');
   mkdirSync(recordDir, { recursive: true, mode: 0o700 });
@@ -76,6 +77,7 @@ async function createDockerContainerizer(
     engine,
     agentDir: config.workDir,
     recordDir,
+    usesVolumeLinks,
     bootId: await readBootId(),
   });
 }

@@ -4,6 +4,7 @@
  *
  * Invariant: a container is removed from Docker only after its termination is persisted.
  */
+
 import { setMaxListeners } from 'node:events';
 import { readdir, rm } from 'node:fs/promises';
 import { cpus, totalmem } from 'node:os';
@@ -32,6 +33,7 @@ import type {
 import type { OtherContainerizer } from '../containerizers.js';
 import { limitStatistics } from '../limit-statistics.js';
 import type { ContainerStreams } from '../streams/container-streams.js';
+import { closeVolumes } from '../volumes/ids-in-volumes.js';
 import { SecretFiles } from '../volumes/secret-files.js';
 import { ContainerAccess } from './container-access.js';
 import { AGENT_LABEL, containerConfig, containerIdOf } from './container-config.js';
@@ -52,6 +54,8 @@ export interface DockerContainerizerOptions
   readonly enableCfs: boolean;
   readonly pidsLimit: number;
   readonly events: ContainerizerEvents;
+  /** See `LinuxContainerizer.usesVolumeLinks`. */
+  readonly usesVolumeLinks: () => boolean;
 }
 
 /** How long recovery waits for Docker. After that, container states are reported asynchronously. */
@@ -244,7 +248,12 @@ export class DockerContainerizer implements OtherContainerizer {
     await this.#requireLimits(spec);
     const secretFiles = await makeLaunchFiles(spec, this.#secrets);
     const config = containerConfig(spec, { runtimeDir: agentDir, enableCfs, pidsLimit, secretFiles });
-    if (spec.docker !== undefined) await populateVolumes(this.#options.engine, spec, config);
+    if (spec.docker !== undefined) {
+      // The mode that a volume takes from the image may admit any user of the host.
+      const directories = (spec.volumes ?? []).map(({ source }) => source);
+      await closeVolumes(directories, this.#options.usesVolumeLinks);
+      await populateVolumes(this.#options.engine, spec, config);
+    }
     await container.create(config);
     container.throwIfKilled();
     if (spec.streams !== undefined) await this.#access.openStreams(container.name, spec.streams);

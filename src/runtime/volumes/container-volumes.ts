@@ -10,6 +10,7 @@ import type { ContainerSpec, ContainerVolume } from '../containerizer.js';
 import type { LaunchContribution } from '../isolators/isolator.js';
 import { isMask } from '../isolators/namespaces-mnt.js';
 import type { Owner } from '../sandbox/make-below.js';
+import type { UserIds } from '../users.js';
 import { type AskedVolume, findInSandbox } from './asked-volumes.js';
 import { giveEmpty } from './drivers/give-empty.js';
 import { stageHostMounts } from './host-mount-points.js';
@@ -34,7 +35,7 @@ interface Surroundings {
   /** Directories below which missing host paths are created. */
   readonly creationDirs: readonly string[];
   /** The user that the task was authorized as. Undefined if it is the agent's own. */
-  readonly hostUser: Owner | undefined;
+  readonly hostUser: UserIds | undefined;
   /** See `LinuxContainerizerOptions.imageDirs`. */
   readonly imageDirs: readonly string[];
 }
@@ -57,7 +58,8 @@ export async function bringVolumes(
     creationDirs,
     hiddenDirs,
     devices: spec.root === undefined,
-    createsMissing: spec.docker && { hostUser },
+    hostUser,
+    createsMissing: spec.docker !== undefined,
   };
   const given = new Map(contributions.flatMap(({ volumeSources }) => [...(volumeSources ?? [])]));
   const secrets = new Map(contributions.flatMap(({ secretFiles }) => [...(secretFiles ?? [])]));

@@ -2,6 +2,7 @@
  * Host path volumes. Symbolic links are resolved once here and never by the supervisor, so a user who can write to a
  * parent directory cannot redirect the mount.
  */
+
 import { constants, existsSync } from 'node:fs';
 import { mkdir, open, realpath, stat } from 'node:fs/promises';
 import { dirname, relative } from 'node:path';
@@ -10,6 +11,8 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import { isBelow } from '../path-below.js';
 import { makeBelow, type Owner } from '../sandbox/make-below.js';
 import { pathOfHandle } from '../sandbox/opened-node.js';
+import type { UserIds } from '../users.js';
+import { isInForeignVolume } from './ids-in-volumes.js';
 
 /** Returns a volume's host path, or undefined for other volume types. */
 export function hostPathOf({ host_path, source }: mesos.Volume): string | undefined {
@@ -23,8 +26,10 @@ export interface HostPathRules {
   readonly hiddenDirs: readonly string[];
   /** Whether device files are allowed. They are not for containers with an image. */
   readonly devices: boolean;
+  /** The user that the task was authorized as. Undefined if it is the agent's own. */
+  readonly hostUser?: UserIds | undefined;
   /** Set for Docker semantics, which create a missing directory. A `hostUser` other than the agent's gets one only in a directory that it owns. */
-  readonly createsMissing?: { readonly hostUser: Owner | undefined } | undefined;
+  readonly createsMissing?: boolean | undefined;
 }
 
 /** Throws MesoError LAUNCH_FAILED. */
@@ -41,17 +46,19 @@ export async function findHostPath(given: string, rules: HostPathRules): Promise
   const found = await realpath(given).catch(async (error: NodeJS.ErrnoException) => {
     if (error.code !== 'ENOENT') throw refuse(`cannot be used: ${messageOf(error)}`, error);
     const creationDir = rules.creationDirs.find((directory) => isBelow(given, directory));
-    if (creationDir === undefined && rules.createsMissing === undefined)
+    if (creationDir === undefined && rules.createsMissing !== true)
       throw refuse('is not there, and not below --host-path-volume-force-creation');
     const made =
       creationDir === undefined
         ? makeAsDocker(given, rules)
-        : makeDirectory(given, creationDir, rules.createsMissing?.hostUser);
+        : makeDirectory(given, creationDir, rules.createsMissing === true ? rules.hostUser : undefined);
     return made.catch((cause) => {
       throw refuse(`is not there and cannot be made: ${messageOf(cause)}`, cause);
     });
   });
   if (rules.hiddenDirs.some((directory) => isBelow(found, directory))) throw refuse('is hidden from tasks');
+  if (rules.hostUser !== undefined && (await isInForeignVolume(found, rules.hostUser)))
+    throw refuse("would expose persistent volumes of other users: run the task as the volume's owner or as root");
   const facts = await stat(found);
   if (!rules.devices && (facts.isBlockDevice() || facts.isCharacterDevice()))
     throw refuse('is a device, which a container with an image does not get by a volume');
@@ -67,8 +74,7 @@ async function makeDirectory(path: string, creationDir: string, owner: Owner | u
 }
 
 /** Creates the path below its nearest existing ancestor, which is checked after it is opened. */
-async function makeAsDocker(path: string, { createsMissing, hiddenDirs }: HostPathRules): Promise<string> {
-  const owner = createsMissing?.hostUser;
+async function makeAsDocker(path: string, { hiddenDirs, hostUser: owner }: HostPathRules): Promise<string> {
   let ancestor = dirname(path);
   while (!existsSync(ancestor)) ancestor = dirname(ancestor);
   const top = await open(ancestor, constants.O_RDONLY | constants.O_DIRECTORY);

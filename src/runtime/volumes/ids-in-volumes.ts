@@ -3,11 +3,14 @@
  * stored with their in-container ids and mapped by the mount, if the file system supports that. A container can then
  * create root-owned setuid files, so only root may reach the volumes from the host.
  */
+
 import { chmod, stat } from 'node:fs/promises';
 import { constants } from 'node:os';
 import { MesoError } from '../../base/error.js';
 import { describeErrno } from '../launcher/failure.js';
 import { runCommand } from '../process/run-command.js';
+import { isSubordinateId } from '../user-map.js';
+import type { UserIds } from '../users.js';
 
 const PROBE_TIMEOUT_MS = 10_000;
 const { EINVAL, ENOSYS, EOPNOTSUPP, EPERM } = constants.errno;
@@ -23,6 +26,7 @@ const OPEN = 0o755;
  * and do not match.
  */
 const OWN_DIRECTORY = /^(.+\/volumes\/roles)\/[^/]+\/[^/]+$/;
+const BELOW_ROLES = /^(.+?\/volumes\/roles)(?:\/[^/]+){1,2}/;
 
 /**
  * Returns why the directories cannot have ID-mapped mounts, or undefined if they can. Throws MesoError if the probe is
@@ -50,6 +54,17 @@ export async function closeVolumes(directories: readonly string[], isNeeded: () 
 
 export async function openVolumes(directories: readonly string[]): Promise<void> {
   for (const path of waysTo(directories)) if ((await modeOf(path)) === CLOSED) await chmod(path, OPEN);
+}
+
+/**
+ * Whether `path` is below a closed `volumes/roles` and outside the volumes that `user` or one of its groups owns. The
+ * agent mounts host volumes as root, so the closed directory alone does not stop them. `path` has no symlinks.
+ */
+export async function isInForeignVolume(path: string, user: UserIds): Promise<boolean> {
+  const [volume, roles] = BELOW_ROLES.exec(path) ?? [];
+  if (volume === undefined || roles === undefined || (await modeOf(roles)) !== CLOSED) return false;
+  const { gid, uid } = await stat(volume);
+  return uid !== user.uid && !isSubordinateId(uid, user) && ![user.gid, ...user.groups].includes(gid);
 }
 
 function waysTo(directories: readonly string[]): ReadonlySet<string> {

@@ -1,5 +1,5 @@
 /** Containers of a Docker engine, from their launch to their end, whoever is restarted meanwhile. */
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -28,6 +28,7 @@ let agent: Agent;
 class Agent {
   readonly ends: ContainerTermination[] = [];
   readonly containers: DockerContainerizer;
+  usesVolumeLinks = false;
 
   constructor(patience = { answerMs: 600_000, pullMs: 600_000 }) {
     this.containers = new DockerContainerizer({
@@ -36,6 +37,7 @@ class Agent {
       recordDir: join(dir, 'records'),
       enableCfs: false,
       pidsLimit: 100,
+      usesVolumeLinks: () => this.usesVolumeLinks,
       maxLogSizeBytes: 1_000_000,
       maxLogFiles: 1,
       events: { onTerminated: (termination) => void this.ends.push(termination) },
@@ -102,6 +104,23 @@ async function recover(...known: readonly KnownContainer[]) {
 }
 
 describe('a container of a Docker engine', () => {
+  it.each([
+    ['closes volumes/roles to other users', false, 0o700],
+    ['leaves volumes/roles open for tasks that use symlinks', true, 0o755],
+  ])('with Docker semantics %s', async (_, usesVolumeLinks, mode) => {
+    const roles = join(dir, 'volumes/roles');
+    const source = join(roles, 'db/data');
+    mkdirSync(source, { recursive: true });
+    chmodSync(roles, 0o755);
+    agent.usesVolumeLinks = usesVolumeLinks;
+    // The Docker containerizer only checks that `docker` is set.
+    const docker = {} as ContainerSpec['docker'];
+    const spec = specOf('true', { docker, volumes: [{ source, containerPath: 'data', readOnly: false }] });
+    await agent.containers.launch(spec, begin);
+    await agent.end(spec.containerId);
+    expect(statSync(roles).mode & 0o777).toBe(mode);
+  });
+
   it('runs, writes into its sandbox, and leaves nothing behind', async () => {
     const spec = specOf('echo out; echo err >&2; exit 3');
     const { checkpoint, description, networks } = await agent.containers.launch(spec, begin);
