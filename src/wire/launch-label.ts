@@ -3,6 +3,11 @@ import type * as mesos from './gen/mesos.js';
 
 export const LAUNCH_LABEL = 'mesoctl.task-launch';
 
+/** Whether `task launch` created the framework. */
+export function isTaskLaunch(labels: mesos.Labels | undefined): boolean {
+  return (labels?.labels ?? []).some(({ key }) => key === LAUNCH_LABEL);
+}
+
 /** Whether `task launch --detach` created the framework, which is then expected to be disconnected. */
 export function isDetachedLaunch(labels: mesos.Labels | undefined): boolean {
   return (labels?.labels ?? []).some(({ key, value }) => key === LAUNCH_LABEL && value === 'detached');

@@ -1,6 +1,8 @@
 // Who may do what at a master: principals of frameworks, levels and --acls, as schedulers and operators meet them.
+
 import { describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
+import { rightsComplaint } from '../../../src/daemon/master/core/validation/rights.js';
 import type { Caller, Level } from '../../../src/security/caller.js';
 import { parseAcls } from '../../../src/security/rules/acls.js';
 import type { Approver } from '../../../src/security/rules/approver.js';
@@ -40,6 +42,30 @@ function schedulerOf(caller: Caller, info: Partial<mesos.FrameworkInfo> = {}, ap
 }
 
 const errorOf = ({ events }: FakeScheduler) => events.find(({ error }) => error !== undefined)?.error?.message;
+
+describe('a refusal of task launch', () => {
+  const labels = { labels: [{ key: LAUNCH_LABEL, value: 'attached' }] };
+
+  it('names --role and the roles of the account', () => {
+    const { scheduler } = schedulerOf(FW, { role: '*', labels });
+    scheduler.subscribe();
+    expect(errorOf(scheduler)).toContain('with roles { * }. Set --role to one of: web');
+  });
+
+  const IMAGE: Partial<mesos.TaskInfo> = {
+    container: { type: 'MESOS', mesos: { image: { type: 'DOCKER', docker: { name: 'db' } } } },
+    labels: { labels: [...dockerSemanticsLabels({ parameters: [], usesImageHealthCheck: false })] },
+  };
+  it.each<[string, Partial<mesos.TaskInfo>]>([
+    ['Set --user to one of: www', {}],
+    ['Set --host-user to one of: www', IMAGE],
+    ['leave out --runtime docker', { container: { type: 'DOCKER', docker: { image: 'db' } } }],
+  ])('for its user says: %s', (hint, more) => {
+    const task = { name: 't', task_id: { value: 't' }, agent_id: { value: 'S' }, command: {}, ...more };
+    const info = { name: 'launch', user: 'ann', labels };
+    expect(rightsComplaint(ACCOUNTS, FW, { info, task, role: 'web' })).toContain(hint);
+  });
+});
 
 describe('the principal of a framework', () => {
   it.each([[undefined], ['']])('is that of its credentials if it says %j', (principal) => {

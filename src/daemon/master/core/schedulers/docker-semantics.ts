@@ -1,7 +1,7 @@
 /** The master's part of Docker semantics: the default host user, and tasks for agents that lack them. See docs/protocol.md#docker-semantics. */
 import { dockerSemanticsOf } from '../../../../wire/docker-semantics.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import { LAUNCH_LABEL } from '../../../../wire/launch-label.js';
+import { isTaskLaunch } from '../../../../wire/launch-label.js';
 import { mayRunAsRoot } from '../validation/rights.js';
 import type { AcceptScope } from './accept-scope.js';
 
@@ -19,7 +19,7 @@ export function withDefaultHostUser(
   const { command } = task;
   if (command === undefined || command.user || !agent.hasDockerSemantics || dockerSemanticsOf(task) === undefined)
     return task;
-  if (info.labels?.labels?.some(({ key }) => key === LAUNCH_LABEL) !== true) return task;
+  if (!isTaskLaunch(info.labels)) return task;
   const accountUser = caller.runAs?.includes(info.user) === true ? undefined : caller.runAs?.[0];
   const user = mayRunAsRoot(context.approver, caller, info, role) ? 'root' : accountUser;
   return user === undefined ? task : { ...task, command: { ...command, user } };

@@ -2,11 +2,14 @@
  * Authorizes registrations, launches and operations. The actions and objects that each requires follow Mesos (its
  * src/master/authorization.cpp). Callers decide how to report a denial. See docs/security.md.
  */
+
 import { type Caller, isServices } from '../../../../security/caller.js';
 import { type MesosActionName, SEEING_EVERYTHING } from '../../../../security/rules/actions.js';
 import { type ActionObject, ALLOWS_EVERYTHING, type Approver } from '../../../../security/rules/approver.js';
 import { mayActAsRoot } from '../../../../security/rules/root-user.js';
+import { dockerSemanticsOf } from '../../../../wire/docker-semantics.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { isTaskLaunch } from '../../../../wire/launch-label.js';
 import { isEngineContainer } from '../../../../wire/system-container.js';
 import { rolesOfFramework } from '../../../../wire/validation/framework-info.js';
 import { DEFAULT_ROLE } from '../../../../wire/validation/roles.js';
@@ -63,7 +66,28 @@ export function registrationComplaint(
       : roles.map((value) => ['register_frameworks', { value }] as const);
   return mayAll(approver, schedulerOf(caller, info), asked)
     ? undefined
-    : `Not authorized to register framework ${info.id?.value ?? ''} with roles { ${[...roles].sort().join(', ')} }`;
+    : `Not authorized to register framework ${info.id?.value ?? ''} with roles { ${[...roles].sort().join(', ')} }${launchHint(info, '--role', roles, caller.roles)}`;
+}
+
+/**
+ * Names the flag of `task launch` to change, and the account's values that were not refused. Other frameworks get
+ * exactly the message of Mesos.
+ */
+function launchHint(
+  info: mesos.FrameworkInfo,
+  flag: string,
+  refused: readonly string[],
+  ofAccount: readonly string[] = [],
+): string {
+  if (!isTaskLaunch(info.labels)) return '';
+  const others = ofAccount.filter((value) => !refused.includes(value));
+  return `. Set ${flag} to ${others.length === 0 ? 'one that the masters allow' : `one of: ${others.join(', ')}`}`;
+}
+
+function userHint(caller: Caller, info: mesos.FrameworkInfo, task: mesos.TaskInfo, refused: string): string {
+  if (isTaskLaunch(info.labels) && isEngineContainer(task.container) && (refused === 'root' || !mayActAsRoot(caller)))
+    return '. A Docker engine needs root, so leave out --runtime docker';
+  return launchHint(info, dockerSemanticsOf(task) === undefined ? '--user' : '--host-user', [refused], caller.runAs);
 }
 
 /** Returns an error message if the caller may not register an agent with these static reservations. */
@@ -90,7 +114,7 @@ export function rightsComplaint(
   if (approver === ALLOWS_EVERYTHING) return undefined;
   for (const value of usersOfTask(task, info))
     if (!approver.approves(caller, 'run_tasks', { value, owner: info.principal, roles: [role] }))
-      return `${nameOf(caller)} is not authorized to run tasks as user '${value}'`;
+      return `${nameOf(caller)} is not authorized to run tasks as user '${value}'${userHint(caller, info, task, value)}`;
   // The services check an app when it is submitted, and those that an earlier release stored must keep running.
   const needsRoot = !isServices(caller) && [task.container, task.executor?.container].some(isEngineContainer);
   const power = (needsRoot ? mayRunAsRoot(approver, caller, info, role) : mayActAsRoot(caller))
