@@ -5,22 +5,24 @@
  * Invariant: no kill is sent before all tasks are resolved and any prompt is confirmed.
  */
 
-import { MesoError, type MesoErrorCode } from '../../base/error.js';
+import { MesoError, type MesoErrorCode, messageOf } from '../../base/error.js';
 import { sharedController } from '../../base/system/shared-signal.js';
 import { formatCounted, formatSpan } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { pause } from '../../client/back-off.js';
 import { causeOf } from '../../views/facts/health.js';
 import { taskStateWord } from '../../views/facts/task.js';
+import { expiredGraceOf } from '../../views/facts/task-detail.js';
 import { sanitize } from '../../views/text/width.js';
 import { isOver } from '../../wire/task-state.js';
 import { clusterNameOf } from '../cluster/cluster-name.js';
 import { outcomeUnknown } from '../cluster/outcome-unknown.js';
-import { type Session, tooLate } from '../cluster/session.js';
+import { type Session, tooLate, withinTimeout } from '../cluster/session.js';
 import { type ConfirmOptions, confirm } from '../confirm.js';
 import { Interrupts } from '../interrupts.js';
 import { lostText } from '../list/follow.js';
 import { Progress } from '../progress.js';
+import { FORCED_KILL_REMEDY, forcedKillText } from '../why/failure-remedy.js';
 import { endDetachedFrameworks } from './detached-frameworks.js';
 import { describeTarget, findTargets, joinFailures, type KillRequest, type KillTarget } from './kill-targets.js';
 import { lookFor } from './task-end.js';
@@ -150,6 +152,32 @@ async function sendKills(targets: readonly KillTarget[], { client }: Session, dr
   return { waits, refused };
 }
 
+/**
+ * Warns of tasks that got SIGKILL after their grace period. Events lack the status labels, so each task is looked up. A
+ * failed lookup does not fail the command, because the kills have succeeded.
+ */
+async function warnOfForcedKills(
+  results: readonly KillResult[],
+  { client, console, timeoutMs }: Session,
+): Promise<void> {
+  const queue = results.filter(({ state }) => state === 'TASK_KILLED');
+  const worker = async (signal: AbortSignal): Promise<void> => {
+    for (let result = queue.shift(); result !== undefined; result = queue.shift()) {
+      const { framework_id: value, id } = result;
+      const request = { kind: 'TASKS', reference: id, framework_id: { value }, limit: 1 } as const;
+      const [match] = (await client.find(request, { signal })).matches ?? [];
+      const grace = match?.task?.task_id.value === id ? expiredGraceOf(match) : undefined;
+      if (grace !== undefined)
+        console.say(`warning: ${sanitize(id)} was ${forcedKillText(grace)}. ${FORCED_KILL_REMEDY}`);
+    }
+  };
+  const outcomes = await withinTimeout(timeoutMs, 'the final task status', (signal) =>
+    Promise.allSettled(Array.from({ length: KILLS_AT_ONCE }, () => worker(signal))),
+  );
+  const failure = outcomes.find((outcome) => outcome.status === 'rejected');
+  if (failure !== undefined) console.say(`cannot check for kills after the grace period: ${messageOf(failure.reason)}`);
+}
+
 /** Whether the task terminated between the lookup and the kill request. */
 async function hasEnded({ task }: KillTarget, client: Session['client']): Promise<boolean> {
   const { framework_id, task_id } = task;
@@ -208,6 +236,7 @@ class Killing {
       );
       return [];
     }
+    await warnOfForcedKills([...this.#results.values()], this.#session);
     if (!this.#isSent && this.#ends.pending.size > 0) throw tooLate('the list of tasks', this.#session.timeoutMs);
     if (this.#ends.pending.size > 0) throw this.#lateError();
     if (this.#refused.size > 0) throw joinFailures([...this.#refused.values()]);

@@ -28,3 +28,5 @@ export function remedyFor(cause: FailureCause, { disk, host = 'its agent', mem }
 export function forcedKillText(graceSeconds: number): string {
   return `killed with SIGKILL after the grace period of ${graceSeconds}s, so unsaved data may be lost`;
 }
+
+export const FORCED_KILL_REMEDY = 'Launch it with a longer --grace, or check that the program handles its stop signal.';

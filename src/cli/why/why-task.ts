@@ -8,10 +8,11 @@ import { sh } from '../../base/text/shell-word.js';
 import { findCulprit } from '../../client/task-end.js';
 import { isBadEnd } from '../../views/facts/health.js';
 import { taskStateWord } from '../../views/facts/task.js';
-import { neverBegan, statusesOf, type TaskMatch, taskRow } from '../../views/facts/task-detail.js';
+import { expiredGraceOf, neverBegan, statusesOf, type TaskMatch, taskRow } from '../../views/facts/task-detail.js';
 import { isDownloadMessage } from '../../wire/download-progress.js';
 import type { Task } from '../../wire/gen/mesoctl-api.js';
 import { isDroppedAtLaunch, isTerminal } from '../../wire/task-state.js';
+import { FORCED_KILL_REMEDY, forcedKillText } from './failure-remedy.js';
 import type { WhyAnswer } from './why-answer.js';
 
 const HEALTH_TOLD = 'REASON_TASK_HEALTH_CHECK_STATUS_UPDATED';
@@ -20,8 +21,10 @@ const HEALTH_TOLD = 'REASON_TASK_HEALTH_CHECK_STATUS_UPDATED';
 export function explainTask(match: TaskMatch, now: number): WhyAnswer {
   const { task } = match;
   const step = firstStep(match);
+  const grace = expiredGraceOf(match);
+  const forcedKill = grace === undefined ? '' : ` It was ${forcedKillText(grace)}.`;
   return {
-    summary: `${task.task_id.value} ${sentence(match, now)}.`,
+    summary: `${task.task_id.value} ${sentence(match, now)}.${forcedKill}`,
     first_step: step.text,
     commands: [...step.commands],
     agents: 0,
@@ -85,6 +88,8 @@ function firstStep(match: TaskMatch): Step {
   const culprit = task.state === 'TASK_KILLED' ? findCulprit(task) : undefined;
   if (culprit !== undefined)
     return { text: `See how ${culprit} ended: it took its group along.`, commands: [sh`mesoctl why task ${culprit}`] };
+  if (task.state === 'TASK_KILLED' && expiredGraceOf(match) !== undefined)
+    return { text: FORCED_KILL_REMEDY, commands: logs };
   if (task.state === 'TASK_KILLED')
     return { text: 'Nothing: somebody killed it.', commands: [sh`mesoctl task show ${id}`] };
   if (isTerminal(task.state)) return afterEnd(task, logs, onAgent);

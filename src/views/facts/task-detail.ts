@@ -4,6 +4,7 @@ import { sandboxPath } from '../../client/agent-client.js';
 import type { Response_Match, Task } from '../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { ignoredFieldsIn } from '../../wire/ignored-fields.js';
+import { noticesIn } from '../../wire/task-notices.js';
 import { agentAddress } from './agent.js';
 import { LABEL_JSON } from './framework-detail.js';
 import { judgeTask } from './health.js';
@@ -97,4 +98,11 @@ export function sandboxOf(match: Response_Match): string | undefined {
 export function neverBegan({ reason, state }: Task): boolean {
   const isRefused = state === 'TASK_ERROR' || state === 'TASK_DROPPED' || state === 'TASK_STAGING';
   return isRefused || reason === 'REASON_CONTAINER_LAUNCH_FAILED' || reason === 'REASON_TASK_KILLED_DURING_LAUNCH';
+}
+
+/** Returns the grace period after which the task got SIGKILL, in seconds. A period of 0 asks for SIGKILL and is ignored. */
+export function expiredGraceOf(match: Response_Match): number | undefined {
+  return statusesOf(match)
+    .map(({ labels }) => noticesIn(labels).killedAfterGraceSeconds)
+    .find(Boolean);
 }

@@ -1,4 +1,5 @@
 /** `task kill` against a master of a few lines: what is killed, what is asked about, what is left alone. */
+
 import { Readable } from 'node:stream';
 import { afterEach, describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
@@ -9,6 +10,7 @@ import { OperatorClient } from '../../../src/client/operator-client.js';
 import { encodeProtobuf } from '../../../src/wire/codec.js';
 import * as api from '../../../src/wire/gen/mesoctl-api.js';
 import { encodeRecord } from '../../../src/wire/recordio.js';
+import { noticeLabels } from '../../../src/wire/task-notices.js';
 import { FakeMaster, openStream } from '../client/fake-master.js';
 
 const closers: (() => unknown)[] = [];
@@ -23,7 +25,11 @@ function task(id: string, more: Partial<api.Task> = {}): api.Task {
 /** Finds by the whole id, else by a beginning; ends what it is told to kill. `refuse`: KILL_TASK gets 409 for these. `endsBefore`: they end by themselves just before the order comes. */
 async function clusterOf(
   tasks: readonly api.Task[],
-  options: { readonly refuse?: readonly string[]; readonly endsBefore?: readonly string[] } = {},
+  options: {
+    readonly refuse?: readonly string[];
+    readonly endsBefore?: readonly string[];
+    readonly expiredGrace?: number;
+  } = {},
 ) {
   const books = new Map(tasks.map((one) => [one.task_id.value, one]));
   const killed: string[] = [];
@@ -34,6 +40,12 @@ async function clusterOf(
       ? [...books.values()].filter(({ task_id }) => task_id.value.startsWith(reference))
       : [whole];
   };
+  const detailOf = ({ framework_id, task_id }: api.Task) => {
+    if (!killed.includes(task_id.value)) return undefined;
+    const state = 'TASK_KILLED' as const;
+    const labels = { labels: noticeLabels({ killedAfterGraceSeconds: options.expiredGrace }) };
+    return { name: '', framework_id, task_id, agent_id: { value: 'S' }, state, statuses: [{ task_id, state, labels }] };
+  };
   const master = await FakeMaster.start(({ call: seen }, response) => {
     const call = seen as unknown as api.Call;
     const answer = (body: Omit<api.Response, 'type'>) =>
@@ -42,7 +54,9 @@ async function clusterOf(
         .end(encodeProtobuf(api.Response, { type: call.type, ...body }));
     if (call.type === 'FIND') {
       const found = find(call.find?.reference ?? '');
-      answer({ find: { total: found.length, matches: found.map((one) => ({ task: one })) } });
+      answer({
+        find: { total: found.length, matches: found.map((one) => ({ task: one, task_detail: detailOf(one) })) },
+      });
     } else if (call.type === 'KILL_TASK') {
       const id = call.kill_task?.task_id.value ?? '';
       const hasEnded = options.endsBefore?.includes(id) === true;
@@ -76,6 +90,7 @@ async function clusterOf(
 
 function kill(client: OperatorClient, options: Partial<KillOptions>) {
   const printed: string[] = [];
+  const stderr: string[] = [];
   const session: Session = {
     client,
     timeoutMs: 20_000,
@@ -88,7 +103,7 @@ function kill(client: OperatorClient, options: Partial<KillOptions>) {
       isLively: false,
       canRepaint: false,
       print: async (data) => void printed.push(String(data)),
-      say: () => undefined,
+      say: (line) => void stderr.push(line),
       hint: () => undefined,
       writeTalk: () => undefined,
       readLine: async () => undefined,
@@ -105,13 +120,23 @@ function kill(client: OperatorClient, options: Partial<KillOptions>) {
     json: false,
     ...options,
   };
-  return { printed, done: killTasks(all, session) };
+  return { printed, stderr, done: killTasks(all, session) };
 }
 
 const typed = (...texts: string[]): Reference[] => texts.map((text) => ({ text, isWhole: false }));
 const read = (...texts: string[]): Reference[] => texts.map((text) => ({ text, isWhole: true }));
 
 describe('task kill', () => {
+  it.each([
+    [10, [expect.stringMatching(/^warning: web.1 was killed with SIGKILL after the grace period of 10s.*--grace/)]],
+    [0, []],
+  ])('warns of SIGKILL after the grace period unless that is 0: %d s', async (expiredGrace, warnings) => {
+    const { client } = await clusterOf([task('web.1')], { expiredGrace });
+    const { done, printed, stderr } = kill(client, { references: typed('web.1') });
+    expect([await done, printed]).toEqual([0, ['web.1 ended: KILLED\n']]);
+    expect(stderr.filter((line) => line.startsWith('warning'))).toEqual(warnings);
+  });
+
   it('kills what is named by its id, its last part or its name, without a question', async () => {
     for (const [reference, target] of [
       ['web.1', task('web.1')],

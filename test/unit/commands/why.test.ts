@@ -1,4 +1,5 @@
 /** `mesoctl why`: what is asked, what is said, the JSON against its schema, the words of errors. */
+
 import { describe, expect, it } from 'vitest';
 import { type Asked, askWhy } from '../../../src/cli/why/run-why.js';
 import { whyRecord, whyText } from '../../../src/cli/why/why-answer.js';
@@ -8,6 +9,7 @@ import { compileGroups } from '../../../src/offers/allocator/offer-constraints.j
 import { failedConstraint } from '../../../src/offers/explain/constraint-text.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
+import { noticeLabels } from '../../../src/wire/task-notices.js';
 import { schemaErrors } from '../../harness/schemas.js';
 import { agentOf, FakeCluster, frameworkOf, PREFIX, taskOf } from './support/fake-cluster.js';
 
@@ -323,6 +325,16 @@ describe('a task', () => {
     const { summary, first_step } = explainTask({ task, agent: agentOf(1), task_detail: detail }, NOW);
     expect(summary).toBe(`web.1 ended 100s ago on node-1: KILLED, unhealthy: ${message}.`);
     expect(first_step).toBe('See in its log why it was not healthy.');
+  });
+
+  it('reports a kill after the grace period, and the flag to change', () => {
+    const task = taskOf('web.1', { state: 'TASK_KILLED' });
+    const { framework_id, state, task_id } = task;
+    const statuses = [{ task_id, state, labels: { labels: noticeLabels({ killedAfterGraceSeconds: 10 }) } }];
+    const task_detail = { name: 'web', task_id, framework_id, agent_id: { value: 'S1' }, state, statuses };
+    const { summary, first_step } = explainTask({ task, task_detail }, NOW);
+    expect(summary).toContain('SIGKILL after the grace period of 10s');
+    expect(first_step).toContain('--grace');
   });
 
   it('on an agent that is away waits for it', () => {
