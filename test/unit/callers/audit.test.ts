@@ -139,3 +139,14 @@ test('a disk that takes nothing is told once, and the file says how much is miss
   const [last, lost] = readFileSync(join(scratch, 'full.log'), 'utf8').trim().split('\n');
   expect([last, JSON.parse(lost ?? '')]).toEqual(['last', expect.objectContaining({ event: 'lost', lines: 2 })]);
 });
+
+test('lines that are dropped during a write are reported', async () => {
+  const path = join(scratch, 'slow.log');
+  const file = await AuditFile.open({ path, logger: silentLogger });
+  file.add('first');
+  // The write starts after one microtask.
+  await Promise.resolve();
+  for (const line of ['x'.repeat(8 * 1024 * 1024 + 1), 'dropped', 'dropped']) file.add(line);
+  await file.close();
+  expect(readFileSync(path, 'utf8').slice(-100)).toContain('"event":"lost","lines":2}');
+});

@@ -82,7 +82,8 @@ export class AuditFile {
       if (this.#bytes > 0 && this.#bytes + text.length > mostBytes) await this.#rotate();
       await appendFile(path, text, { mode: 0o600 });
       this.#bytes += text.length;
-      this.#lost = 0;
+      // Lines that were dropped during this write are reported by the next one.
+      this.#lost -= lost.lines;
       this.#isFailing = false;
     } catch (error) {
       this.#lost += lines.length;
