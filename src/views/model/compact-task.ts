@@ -34,6 +34,7 @@ export class TaskCompactor {
       role: task.role === old?.role ? old?.role : task.role && this.#text(task.role),
       resources: this.#amounts(task.resources, old?.resources),
       limits: this.#amounts(task.limits, old?.limits),
+      revocable: this.#amounts(task.revocable, old?.revocable),
       reason: task.reason,
       source: task.source,
       message: task.message && this.#text(task.message),
