@@ -1,4 +1,5 @@
 /** Converts the flags of `app set` into a partial update in Marathon's JSON format. */
+
 import { MesoError } from '../../base/error.js';
 import { parseMegabytes } from '../../base/text/size.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
@@ -7,6 +8,7 @@ import { badFlag, checkFlag } from '../bad-flag.js';
 import { type ImageInput, parseImageOptions } from '../launch/image-request.js';
 import { parseEnvironment } from '../launch/task-request.js';
 import { parseCpus } from '../launch/task-resources.js';
+import { volumeNameOf } from '../launch/task-volume.js';
 import { commandJson, parseGrace } from './app-request.js';
 import { type VolumeInput, withVolumes } from './volume-request.js';
 
@@ -97,8 +99,9 @@ function editContainer({ container }: AppSpec, input: AppEditInput) {
   const image = input.image ?? container?.docker?.image;
   const options = parseImageOptions(input, image !== undefined);
   const parameters = withImageOptions(container?.docker?.parameters ?? [], options);
-  const volumes = withVolumes(container?.volumes ?? [], input, image !== undefined);
-  if (volumes.some((volume) => 'persistent' in volume && container?.volumes.includes(volume) !== true))
+  const existing = container?.volumes ?? [];
+  const names = (input.volumes ?? []).flatMap((text) => volumeNameOf(text) ?? []);
+  if (!names.every((name) => existing.some((volume) => 'persistent' in volume && volume.containerPath === name)))
     throw badFlag(
       '--volume',
       'a persistent volume cannot be added to an existing app: create the app again with app run -v',
@@ -107,6 +110,6 @@ function editContainer({ container }: AppSpec, input: AppEditInput) {
     type: 'MESOS',
     ...container,
     docker: image === undefined ? undefined : { ...container?.docker, image, parameters },
-    volumes,
+    volumes: withVolumes(existing, input, image !== undefined),
   };
 }

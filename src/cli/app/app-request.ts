@@ -2,6 +2,7 @@
 
 import { parseDuration } from '../../base/text/duration.js';
 import { withImageOptions } from '../../services/spec/image-options.js';
+import { ROOT_USER } from '../../services/spec/image-semantics.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { badFlag, checkFlag } from '../bad-flag.js';
 import type { HealthInput } from '../launch/health-request.js';
@@ -59,7 +60,9 @@ export function appOf(id: string, input: AppInput, env: NodeJS.ProcessEnv): Json
     gpus,
     role: input.role === '*' ? undefined : input.role,
     user: input.user,
-    hostUser: input.hostUser,
+    // With any other host user, the services would silently use the agent's own containerizer.
+    hostUser:
+      input.hostUser ?? (input.runtime === 'docker' && input.imageSemantics !== 'mesos' ? ROOT_USER : undefined),
     imageSemantics: input.imageSemantics ?? (hasImage ? 'auto' : undefined),
     env: Object.fromEntries((request.command.environment?.variables ?? []).map(({ name, value }) => [name, value])),
     fetch: (request.command.uris ?? []).map(({ value, output_file, ...uri }) => ({

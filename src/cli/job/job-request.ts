@@ -1,8 +1,10 @@
 /** Converts the flags of `job run` and `job schedule` into a job definition. */
+import { ROOT_USER } from '../../services/spec/image-semantics.js';
 import { appOf } from '../app/app-request.js';
 import { badFlag } from '../bad-flag.js';
 import { parseImageOptions } from '../launch/image-request.js';
 import type { TaskRequestInput } from '../launch/task-request.js';
+import { volumeNameOf } from '../launch/task-volume.js';
 
 export interface JobInput extends TaskRequestInput {
   /** Number of retries after a failure. */
@@ -16,13 +18,13 @@ const AMOUNTS = ['cpus', 'mem', 'disk', 'gpus'] as const;
 
 /** Builds the `run` section of a job. Throws BAD_INPUT that names the flag. */
 export function runOf({ killAfter, retries, ...input }: JobInput, env: NodeJS.ProcessEnv): Json {
+  if (input.volumes?.some((text) => volumeNameOf(text) !== undefined))
+    throw badFlag('--volume', 'a job cannot have a persistent volume: mount an absolute path of the agent instead');
   const app = appOf('/job', input, env);
   const { container, fetch, healthChecks: _checks, id: _id, portDefinitions: _ports, ...run } = app;
   const { docker, type, volumes } = (container ?? {}) as { docker?: Json; type?: string; volumes?: readonly Json[] };
   if (type !== 'DOCKER' && (input.dockerParams ?? []).length > 0)
     throw badFlag('--docker-param', 'a job stores it only in a container of type DOCKER: add --runtime docker');
-  if (volumes?.some((volume) => 'persistent' in volume))
-    throw badFlag('--volume', 'a job cannot have a persistent volume: mount an absolute path of the agent instead');
   return {
     ...run,
     artifacts: fetch,
@@ -45,11 +47,19 @@ export function runOf({ killAfter, retries, ...input }: JobInput, env: NodeJS.Pr
 export function runWith(run: Json, input: JobInput, ownEnv: NodeJS.ProcessEnv): Json {
   const hasWords = input.words.length > 0;
   // Flags such as --workdir are valid only with an image, which may be the stored one.
-  const stored = run as { docker?: { image: string }; ucr?: { image: { id: string } } };
+  const stored = run as { docker?: { image: string }; ucr?: { image: { id: string } }; hostUser?: string };
   const image = input.image ?? stored.docker?.image ?? stored.ucr?.image.id;
   if (input.image === undefined && (input.runtime !== undefined || input.mustPull === true))
     throw badFlag(input.runtime === undefined ? '--pull' : '--runtime', 'give --image as well');
-  const { args, cmd, docker, env, ucr, ...others } = runOf(
+  if (input.runtime === 'docker' && (input.hostUser ?? stored.hostUser ?? ROOT_USER) !== ROOT_USER)
+    throw badFlag(
+      '--runtime',
+      'a Docker engine needs the host user root: set --host-user root, or leave out --runtime',
+    );
+  // A stored image keeps its semantics, and Mesos semantics allow no host user.
+  const keepsHostUser =
+    (stored.docker ?? stored.ucr) !== undefined && (input.hostUser ?? input.imageSemantics) === undefined;
+  const { args, cmd, docker, env, hostUser, ucr, ...others } = runOf(
     { ...input, image, words: hasWords ? input.words : ['true'] },
     ownEnv,
   );
@@ -58,6 +68,7 @@ export function runWith(run: Json, input: JobInput, ownEnv: NodeJS.ProcessEnv): 
   return {
     ...run,
     ...(hasWords ? { args, cmd } : {}),
+    ...(keepsHostUser || hostUser === undefined ? {} : { hostUser }),
     ...(input.image === undefined ? {} : { docker, ucr }),
     ...Object.fromEntries(Object.entries(others).filter(([key, value]) => !isDefault(key) && !isEmpty(value))),
     env: { ...(run.env as Json), ...(env as Json | undefined) },

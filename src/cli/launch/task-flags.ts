@@ -100,7 +100,7 @@ export const taskFlags = {
     helpValue: 'NAME',
   }),
   network: Flags.string({
-    summary: 'network of its own: bridge, or one that agents have for plugins (default: that of the machine)',
+    summary: 'host, bridge, or a plugin network of the agents (host; bridge with --publish or --runtime docker)',
     helpValue: 'NAME',
     multiple: true,
     multipleNonGreedy: true,

@@ -18,6 +18,11 @@ export function parseTaskVolume(
   const [access = 'rw'] = rights;
   if (source === '' || container_path === '' || rights.length > 1 || !['ro', 'rw'].includes(access))
     return reject('invalid', `"${text}" is not SOURCE:PLACE, SOURCE:PLACE:ro`);
+  if (volumeNameOf(text) !== undefined && driver === undefined && !allowsNames)
+    return reject(
+      'invalid',
+      `"${source}" names a volume, but a task cannot have a persistent one: use app run -v, mount an absolute path of the agent, or add --volume-driver`,
+    );
   if (container_path.startsWith('/') && !hasImage) {
     const inSandbox = [source, container_path.replace(/^\/+/, '') || 'data', ...rights].join(':');
     return reject(
@@ -27,15 +32,15 @@ export function parseTaskVolume(
   }
   const seen = { container_path, mode: access === 'ro' ? ('RO' as const) : ('RW' as const) };
   if (source.startsWith('/')) return { ...seen, host_path: source };
-  if (source.includes('/') || source.startsWith('.'))
+  if (volumeNameOf(text) === undefined)
     return reject('invalid', `"${source}" must be an absolute path, as the task may run on any machine`);
-  if (driver === undefined && !allowsNames)
-    return reject(
-      'invalid',
-      `"${source}" is the name of a volume: --volume-driver says whose. Paths begin with /. For a persistent volume, use app run`,
-    );
   return {
     ...seen,
     source: { type: 'DOCKER_VOLUME', docker_volume: { ...(driver === undefined ? {} : { driver }), name: source } },
   };
+}
+
+/** Returns the NAME of `NAME:PATH`, or undefined if the source is a path. */
+export function volumeNameOf(text: string): string | undefined {
+  return /^([^./:][^/:]*):/.exec(text)?.[1];
 }

@@ -96,7 +96,11 @@ export class Permissions {
     const setting = hasDockerSemantics(workload) ? '--host-user, or "hostUser"' : '--user, or "user"';
     const userFix = `. Set ${setting} in the definition, to one of: ${this.caller.runAs?.join(', ')}`;
     const whyNotAsUser = this.#whyNotAsUsers(workload, userFix);
-    if (whyNotAsUser !== undefined) return whyNotAsUser;
+    const engineFix =
+      hasDockerSemantics(workload) && mayUseEngine(workload)
+        ? '. A Docker engine needs root, so leave out --runtime docker'
+        : '';
+    if (whyNotAsUser !== undefined) return `${whyNotAsUser}${engineFix}`;
     const engineKeys = onlyOfEngine(workload);
     const hasRootPower =
       mayUseEngine(workload) ||

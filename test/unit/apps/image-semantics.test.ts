@@ -25,6 +25,7 @@ import { VERSION } from './fixtures.js';
 
 const defaults = { chooseHostUser: () => 'root' };
 const INPUT = { words: [], env: [], role: '*', image: 'db:1' };
+const NO_IMAGE = { image: undefined, words: ['true'] };
 const DOCKER = { type: 'DOCKER', docker: { image: 'db:1' } };
 const FLAGS = {
   user: '70:70',
@@ -167,6 +168,8 @@ describe('a new definition', () => {
     ['A number without a unit is MB', () => run({ shmSize: '67108864' })],
     ['--volume: a persistent volume cannot be added', () => set(run(), { volumes: ['data:/data'] })],
     ['a job stores it only', () => runOf({ ...INPUT, dockerParams: ['init=true'] }, {})],
+    ['mount an absolute path of the agent', () => runOf({ ...INPUT, ...NO_IMAGE, volumes: ['data:/data'] }, {})],
+    ['cannot be added to an existing app', () => set(run(NO_IMAGE), { volumes: ['data:/data'] })],
     ['--volume-size', () => run({ volumeSize: '1G' })],
     ['applies only to an image', () => file('cmd: serve, workdir: /srv')],
     ['a job cannot have a persistent volume', () => runOf({ ...INPUT, volumes: ['data:/data'] }, {})],
@@ -212,4 +215,21 @@ test('task launch bypasses the ENTRYPOINT, unless it has --args or --entrypoint'
     { key: 'group-add', value: '5' },
   ]);
   expect(request({ imageSemantics: 'mesos' }).dockerSemantics).toBeUndefined();
+});
+
+describe('--runtime docker', () => {
+  const input = { ...INPUT, runtime: 'docker' } as const;
+
+  test('asks for host user root, so that an account without root is refused', () => {
+    expect([appOf('/db', input, {}).hostUser, runOf(input, {}).hostUser]).toEqual(['root', 'root']);
+  });
+
+  test('sets no host user with Mesos semantics', () => {
+    expect(appOf('/db', { ...input, imageSemantics: 'mesos' }, {}).hostUser).toBeUndefined();
+    expect(runWith({ docker: DOCKER.docker }, input, {}).hostUser).toBeUndefined();
+  });
+
+  test('is refused for a stored job with another host user', () => {
+    expect(() => runWith({ docker: DOCKER.docker, hostUser: 'ann' }, input, {})).toThrow('--host-user root');
+  });
 });

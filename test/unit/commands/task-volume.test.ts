@@ -32,6 +32,12 @@ describe('--volume', () => {
     });
   });
 
+  it('refuses a name without a driver before it checks the mount path', () => {
+    expect(parseTaskVolume('orders:/data', { hasImage: false })).toMatchObject({
+      message: expect.stringContaining('app run -v'),
+    });
+  });
+
   it.each(['', '/srv', ':data', '/srv:', '/srv:data:rx', '/srv:data:ro:z', './srv:data', 'a/b:data'])(
     'refuses %j',
     (text) => {

@@ -410,6 +410,19 @@ describe('the host user of an image', () => {
   it.each([
     ['--run-as', ['nobody'], false],
     ['--no-root-submissions', undefined, true],
+  ])('is refused as root under %s with the remedy for --runtime docker', async (_, runAs, forbidsRoot) => {
+    const { accounts, port } = await start({ forbidsRoot });
+    accounts.set('ann', { level: 'operate', runAs });
+    const response = await port.ask('POST', '/v2/apps', { ...APP, hostUser: 'root' }, { authorization: 'ann' });
+    expect([response.status, JSON.stringify(response)]).toEqual([
+      403,
+      expect.stringContaining('leave out --runtime docker'),
+    ]);
+  });
+
+  it.each([
+    ['--run-as', ['nobody'], false],
+    ['--no-root-submissions', undefined, true],
   ])('cannot become root or reach a Docker engine under %s', async (_, runAs, forbidsRoot) => {
     const { accounts, as } = await start({ forbidsRoot });
     accounts.set('ann', { level: 'operate', runAs });
