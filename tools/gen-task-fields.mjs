@@ -26,7 +26,7 @@ const INTRODUCTION = `# What a framework may ask of an agent
 Every field of \`TaskInfo\` and \`ExecutorInfo\`, for each of the [three ways to run tasks](../docs/frameworks.md#three-ways-to-run-tasks).
 
 - **yes**: it is done, or there is nothing to do, as with labels. What is named after it the agent must have: an
-  [isolator](../docs/operations.md#isolation) or \`docker\` in its \`--containerizers\`. Without it the task fails, except that an
+  [isolator](../docs/isolation.md) or \`docker\` in its \`--containerizers\`. Without it the task fails, except that an
   agent without the isolator ignores \`hostname\`, \`rlimit_info\` and \`linux_info\`, as Mesos does.
 - **ignored**: the task runs and the field has no effect. The agent logs a warning, and \`mesoctl task show\` lists the field.
 - **no**: the task fails, and the message of its last status names the field.

@@ -1,4 +1,4 @@
-/** Debian's nginx on loopback, configured with the example of docs/operations.md. */
+/** Debian's nginx on loopback, configured with the example of docs/networking.md. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { present } from '../../src/base/assert.js';
@@ -14,7 +14,7 @@ export async function startNginx(
   httpVersion: string,
 ) {
   const [master, api] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
-  const manual = readFileSync(join(projectRoot, 'docs/operations.md'), 'utf8');
+  const manual = readFileSync(join(projectRoot, 'docs/networking.md'), 'utf8');
   const example = present(/```nginx\n([^`]+)```/.exec(manual)?.[1], 'the manual has an nginx example')
     .replace('proxy_http_version 1.1', `proxy_http_version ${httpVersion}`)
     .replace(/listen (\d+)/g, (_, port) => `listen ${port === '5050' ? master : api}`)

@@ -97,7 +97,7 @@ export function declareClusterTests(scratch: string, releases: Releases): void {
       for (const name of NODES)
         copyFileSync(releases.newest().ownDeb, at(name).pathOf(`/tmp/mesoctl_${version}_amd64.deb`));
       assert.doesNotMatch(await listed('master', 'version'), new RegExp(version));
-      const script = scriptOfManual('high-availability.md', 'apt-get install');
+      const script = scriptOfManual('upgrading.md', 'apt-get install');
       await at(DESK).run(script.replace(/^version=\S+/m, `version=${version}`));
       const versions = `${await listed('master', 'version')}\n${await listed('agent', 'version')}`.split('\n');
       assert.deepEqual(

@@ -1,4 +1,4 @@
-/** Parsers for authorization flag values. Pure. See docs/security.md#rules. */
+/** Parsers for authorization flag values. Pure. See docs/security.md#acls. */
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { type Acls, parseAcls } from '../../security/rules/acls.js';
 import { parseWrittenJsonText } from '../../wire/json.js';
