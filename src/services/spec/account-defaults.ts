@@ -22,7 +22,7 @@ export function effectiveDefaults(ofCaller: CallerDefaults | undefined, existing
   return { ...ofCaller, role: ofCaller?.role ?? stored?.role, user: ofCaller?.user ?? stored?.user };
 }
 
-/** Returns the field that records which defaults an object uses. It changes only with the role or the user, so it never causes a restart by itself. */
+/** Returns the field that records which defaults an object uses. It changes only with the role or the user, so it never causes an extra restart. */
 export function recordDefaults(
   owned: Owned,
   defaults: AccountDefaults,
