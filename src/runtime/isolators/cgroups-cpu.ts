@@ -24,7 +24,8 @@ export function cgroupsCpu({ enableCfs, revocableCpuLowPriority = true }: CpuSet
         outerCgroupWrites: spec.within?.size && writes(spec.within.size),
       }),
     async update({ cgroup, sharesLimits }, resources) {
-      const changes = sharesLimits === true ? [cpuWeightWrite(resources.requests.cpus)] : writes(resources);
+      const changes =
+        sharesLimits === true ? [cpuWeightWrite(resources.requests.cpus, givesWay(resources))] : writes(resources);
       for (const write of changes) await cgroup?.write(write);
     },
     async usage({ cgroup }) {

@@ -88,6 +88,7 @@ export class Checks {
     if (type !== 'TCP' || tcp === undefined)
       return { kind: 'unavailable', message: 'the check does not say what to look at' };
     if (!isPort(tcp.port)) return { kind: 'connected', succeeded: false, why: noPort(tcp.port) };
+    // Mesos ignores the `protocol` of a TCP check too.
     return probeTcp(network, { containerId, host: '127.0.0.1', port: tcp.port }, timeoutMs);
   }
 }
