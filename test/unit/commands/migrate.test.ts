@@ -155,7 +155,7 @@ describe('flags of Mesos', () => {
 
   it('that docs/migration.md compares are there', () => {
     const page = readFileSync(join(projectRoot, 'docs/migration.md'), 'utf8');
-    const [, rows = ''] = /\n\| flag \| here \|\n([\s\S]*?)\n\n/.exec(page) ?? [];
+    const [, rows = ''] = /\n\| Flag \| Behaviour in mesoctl \|\n([\s\S]*?)\n\n/.exec(page) ?? [];
     const named = rows.split('\n').flatMap((row) => row.split('|')[1]?.match(/(?<=`--)\w[\w-]+/g) ?? []);
     expect(named.length).toBeGreaterThan(20);
     const known = new Set([...own, 'config'].map(mesosNameOf));
