@@ -10,7 +10,7 @@ import type { Fault, Place } from './spec-errors.js';
 export const ROOT_USER = 'root';
 
 /** The keys of a request. `auto` keeps the semantics of an existing image and otherwise means `docker`; `image:` and `--image` expand to it. */
-interface RequestedImageSettings {
+export interface RequestedImageSettings {
   readonly imageSemantics?: 'docker' | 'mesos' | 'auto' | undefined;
   readonly hostUser?: string | undefined;
 }

@@ -12,6 +12,7 @@ import type { AppSpec } from './app-spec.js';
 import { isOnHostNetwork } from './app-traits.js';
 import { completeApp } from './complete-app.js';
 import { appWarnings } from './definition-warnings.js';
+import { requestedImageSettings, validateImageLabels, withoutImageLabels } from './image-labels.js';
 import { defaultUserFor, hasDockerSemantics, resolveImageSettings, validateImageSettings } from './image-semantics.js';
 import { withNewKeys } from './old-keys.js';
 import { residentChangeFaults } from './resident-rules.js';
@@ -57,12 +58,13 @@ export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecE
     accountRole: defaults.role,
   });
   const complete = completeApp(whole, { id: absoluteId(id, base), base, role });
-  const image = resolveImageSettings(app, complete, existing, defaults);
+  const image = resolveImageSettings(requestedImageSettings(app, app.labels), complete, existing, defaults);
   const keepsUser = isMerged && (app.user !== '' || existing.user === undefined) && !hasDockerSemantics(existing);
   const user = complete.user ?? (keepsUser ? undefined : defaultUserFor(image, defaults));
   const spec: AppSpec = {
     ...complete,
     ...image,
+    labels: withoutImageLabels(complete.labels),
     ...(listsHostPortsOnly(complete, existing) && { listsHostPortsOnly: true }),
     user,
     ...recordDefaults({ ...complete, ...image, user }, defaults, existing),
@@ -71,6 +73,7 @@ export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecE
   const all = [
     ...faults,
     ...faultsOfApp(spec, roles),
+    ...validateImageLabels(app.labels),
     ...validateImageSettings(app, spec, { at: [], parametersAt: ['container', 'docker', 'parameters'] }),
     ...(existing ? residentChangeFaults(spec, existing) : []),
   ];

@@ -6,6 +6,7 @@ import { type CallerDefaults, effectiveDefaults, recordDefaults } from './accoun
 import type { AppContainer, Constraint } from './app-spec.js';
 import { constraintOf, volumeOf } from './complete-app.js';
 import { faultOfConstraint } from './constraint-rules.js';
+import { requestedImageSettings, validateImageLabels, withoutImageLabels } from './image-labels.js';
 import { validateJobImage, withJobImage } from './job-image.js';
 import { type JobJson, sentJob } from './job-shape.js';
 import { networkFaults } from './network-rules.js';
@@ -25,14 +26,15 @@ export function readJob(json: unknown, ofCaller?: CallerDefaults, existing?: Run
 export function completeJob(job: JobJson, defaults: CallerDefaults = {}, existing?: RunSpec): JobSpec | SpecErrors {
   const { schedule, schedules = [] } = job;
   const all = schedule === undefined ? schedules : [schedule];
+  const requested = { ...job.run, ...requestedImageSettings(job.run, job.labels) };
   const spec: JobSpec = {
     id: job.id,
     description: job.description,
-    labels: job.labels,
-    run: withJobImage(runOf(job.run, defaults), job.run, existing, defaults),
+    labels: withoutImageLabels(job.labels),
+    run: withJobImage(runOf(job.run, defaults), requested, existing, defaults),
     schedules: all.map(scheduleOf),
   };
-  const faults = [...faultsOf(job, spec), ...validateJobImage(job.run, spec.run)];
+  const faults = [...faultsOf(job, spec), ...validateImageLabels(job.labels), ...validateJobImage(job.run, spec.run)];
   return faults.length === 0 ? spec : new SpecErrors('rule', faults);
 }
 

@@ -4,6 +4,7 @@
  */
 import type { AppContainer, AppSpec, AppVolume, HealthCheck, PortDefinition, PortMapping } from './app-spec.js';
 import { hasPersistentVolumes, isOnHostNetwork } from './app-traits.js';
+import { withImageLabels } from './image-labels.js';
 
 export type AppObject = Record<string, unknown> & { readonly id: string };
 
@@ -33,7 +34,7 @@ export function writeApp(app: AppSpec): AppObject {
           ? undefined
           : given({ ...app.check, http: app.check.http && { scheme: 'HTTP', ...app.check.http } }),
       instances: app.instances,
-      labels: app.labels,
+      labels: withImageLabels(app.labels, app),
       maxLaunchDelaySeconds: app.maxLaunchDelaySeconds,
       mem: app.mem,
       gpus: app.gpus,

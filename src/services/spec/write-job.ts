@@ -3,6 +3,7 @@
  * omitted; `keptOfJob` preserves them when a client sends the job back. Pure.
  */
 import type { JobSpec, RunSpec } from '../jobs/job-spec.js';
+import { withImageLabels } from './image-labels.js';
 
 /** Writes the job for our own route, which has the key `timeout`. */
 export function writeJob({ description, id, labels, run }: JobSpec): Record<string, unknown> {
@@ -13,7 +14,7 @@ export function writeJob({ description, id, labels, run }: JobSpec): Record<stri
 export function writeMetronomeJob(spec: JobSpec): Record<string, unknown> {
   const { retryDeadlineSeconds, timeoutSeconds } = spec.run;
   const run = { ...spec.run, timeoutSeconds: undefined, retryDeadlineSeconds: retryDeadlineSeconds ?? timeoutSeconds };
-  return { ...writeJob({ ...spec, run }), dependencies: [] };
+  return { ...writeJob({ ...spec, run }), labels: withImageLabels(spec.labels, run), dependencies: [] };
 }
 
 function writeRun(run: RunSpec): object {

@@ -5,6 +5,7 @@ import { seededRandom } from '../../../src/base/random.js';
 import { parseEdit } from '../../../src/cli/app/app-edit.js';
 import { type AppInput, appOf } from '../../../src/cli/app/app-request.js';
 import { readDefinitions } from '../../../src/cli/app/definition-files.js';
+import { findDefinitions } from '../../../src/cli/import/found-definitions.js';
 import { runOf, runWith } from '../../../src/cli/job/job-request.js';
 import { parseTaskRequest } from '../../../src/cli/launch/task-request.js';
 import { needsNewTasks } from '../../../src/services/core/configuration.js';
@@ -19,7 +20,7 @@ import { readApp } from '../../../src/services/spec/read-app.js';
 import { readJob } from '../../../src/services/spec/read-job.js';
 import { isSpecErrors, type SpecErrors } from '../../../src/services/spec/spec-errors.js';
 import { writeApp } from '../../../src/services/spec/write-app.js';
-import { writeJob } from '../../../src/services/spec/write-job.js';
+import { writeJob, writeMetronomeJob } from '../../../src/services/spec/write-job.js';
 import { dockerSemanticsOf } from '../../../src/wire/docker-semantics.js';
 import { VERSION } from './fixtures.js';
 
@@ -200,6 +201,43 @@ describe('a definition with Mesos semantics', () => {
     expect(needsNewTasks(stored, switched)).toBe(true);
     expect(launch(switched)).toMatchObject({ hostUser: 'root', parameters: [] });
     expect(set(switched, { imageSemantics: 'mesos' })).toEqual(stored);
+  });
+});
+
+describe("a definition that is read from Marathon's or Metronome's API", () => {
+  const labels = { team: 'a' };
+  const imported = (json: object) => (findDefinitions(sent(json), 'export')[0] as { json: object }).json;
+
+  test.each([
+    ['DOCKER', { hostUser: 'daemon', user: 'root' }],
+    ['DOCKER', { imageSemantics: 'mesos' }],
+    ['MESOS', { imageSemantics: 'docker' }],
+    ['MESOS', { imageSemantics: 'docker', hostUser: 'daemon' }],
+  ])('is the same after POST, import and PUT with type %s and %o', (type, settings) => {
+    const anApp = app({ labels, container: { ...DOCKER, type }, ...settings });
+    const appJson = writeApp(anApp);
+    for (const copy of [app(appJson), app(imported(appJson)), app(appJson, anApp), app(appJson, anApp, true)])
+      expect(copy).toEqual(anApp);
+    const image = type === 'DOCKER' ? { docker: DOCKER.docker } : { image: 'db:1' };
+    const aJob = job({ labels, run: { ...image, ...settings } });
+    const jobJson = writeMetronomeJob(aJob);
+    for (const copy of [job(jobJson), job(imported(jobJson)), job(jobJson, aJob)]) expect(copy).toEqual(aJob);
+  });
+
+  test('gains no label if it runs as it would under Marathon', () => {
+    for (const type of ['DOCKER', 'MESOS'])
+      expect(writeApp(app({ labels, container: { ...DOCKER, type } })).labels).toEqual(labels);
+  });
+
+  test('can be changed with the keys, which override the labels', () => {
+    const json = writeApp(run({ hostUser: 'daemon' }));
+    expect(app({ ...json, hostUser: 'ann' }).hostUser).toBe('ann');
+    expect(app({ ...json, imageSemantics: 'mesos' })).toEqual(run({ imageSemantics: 'mesos' }));
+  });
+
+  test.each([{ MESOCTL_HOST_USER: '' }, { MESOCTL_IMAGE_SEMANTICS: 'lxc' }])('is refused with the label %o', (bad) => {
+    expect(() => app({ container: DOCKER, labels: bad })).toThrow('it must be');
+    expect(() => job({ run: { image: 'db' }, labels: bad })).toThrow('it must be');
   });
 });
 

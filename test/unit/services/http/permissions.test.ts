@@ -381,6 +381,20 @@ describe('the host user of an image', () => {
   const APP = { id: '/db', role: 'a', container: { type: 'DOCKER', docker } };
 
   it.each([
+    ['root', 403],
+    ['team-b', 403],
+    ['team-a', 201],
+  ])('is authorized when a label names %s', async (user, status) => {
+    const { accounts, as } = await start({ forbidsRoot: false });
+    accounts.set('ann', { level: 'operate', runAs: ['team-a'] });
+    const labels = { MESOCTL_HOST_USER: user };
+    expect([
+      await as('ann')('POST', '/v2/apps', { ...APP, labels }),
+      await as('ann')('POST', '/v1/jobs', { id: 'dump', labels, run: { docker } }),
+    ]).toEqual([status, status]);
+  });
+
+  it.each([
     ['an unbound account', undefined, false, 'postgres', 'root'],
     ['an account with one user', ['team-a'], false, undefined, 'team-a'],
     ['an account with one user that asks for root', ['team-a'], false, 'root', 'team-a'],
