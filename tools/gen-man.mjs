@@ -104,10 +104,10 @@ function rootPage() {
   page.synopsis('mesoctl help', [['[', ['I', 'COMMAND'], ' | ', ['I', 'TOPIC'], ']']]);
   page.heading('DESCRIPTION');
   page.paragraph(
-    'Masters share the machines of a cluster out as resource offers, frameworks decide what to run, agents run it in containers. Frameworks and tools written for Apache Mesos work unchanged.',
+    'Masters offer cluster resources to frameworks, frameworks decide which tasks to run, and agents run them in containers. Frameworks and tools written for Apache Mesos work unchanged.',
   );
   page.paragraph(
-    'stdout is data, stderr is talk. Each command has a page of its own: that of task launch is mesoctl-task-launch(1); daemons are in section 8.',
+    'Commands write data to stdout and diagnostics to stderr. Each command has its own page, such as mesoctl-task-launch(1) for task launch. Daemons are in section 8.',
   );
   page.heading('COMMANDS');
   for (const command of commands) page.term([['B', command.words.join(' ')]], sentence(tagline(command.summary)));
@@ -144,7 +144,7 @@ function commandPage(command) {
   if (description.trim() === '') page.paragraph(sentence(summary));
   else for (const paragraph of description.trim().split(/\n\s*\n/)) page.paragraph(paragraph);
   if (command.aliases.length > 0)
-    page.paragraph(`Also: ${command.aliases.map((alias) => `mesoctl ${alias.replaceAll(':', ' ')}`).join(', ')}.`);
+    page.paragraph(`Aliases: ${command.aliases.map((alias) => `mesoctl ${alias.replaceAll(':', ' ')}`).join(', ')}.`);
   optionsSection(page, command, table);
   globalOptions(page, flags.filter(isGlobal));
   columnsSection(page, extras);
@@ -277,9 +277,9 @@ function flagTexts(flag) {
         ? ''
         : `Default: ${flag.default}.`
       : '',
-    multiple === true ? 'May be given several times.' : '',
-    dependsOn.length === 0 ? '' : `Only with ${dependsOn.map((name) => `--${name}`).join(', ')}.`,
-    exclusive.length === 0 ? '' : `Not together with ${exclusive.map((name) => `--${name}`).join(', ')}.`,
+    multiple === true ? 'May be repeated.' : '',
+    dependsOn.length === 0 ? '' : `Requires ${dependsOn.map((name) => `--${name}`).join(', ')}.`,
+    exclusive.length === 0 ? '' : `Cannot be used with ${exclusive.map((name) => `--${name}`).join(', ')}.`,
     flag.env === undefined ? '' : `Environment: ${flag.env}.`,
   ].filter((fact) => fact !== '');
   return [[sentence(defaultNamed(summary, flag.default)), sentence(description)].join(' '), facts.join(' ')];
@@ -298,7 +298,7 @@ function daemonFlagTexts(row) {
   const facts = [
     isPlain ? '' : `Takes ${kind.allowed}.`,
     defaultFact(row),
-    alsoNamed.length === 0 ? '' : `Also: ${alsoNamed.join(', ')}.`,
+    alsoNamed.length === 0 ? '' : `Aliases: ${alsoNamed.join(', ')}.`,
   ].filter((fact) => fact !== '');
   return [sentence(spec.summary), facts.join(' '), `Environment: ${environmentNamesOf(spec).join(', ')}.`];
 }
@@ -310,7 +310,7 @@ function defaultFact(row) {
   const forOthers = defaultTextOf(row, { isRoot: false, env: { XDG_STATE_HOME: '/STATE' } });
   const written = forRoot === '' ? 'empty' : forRoot;
   if (forOthers === forRoot) return `Default: ${written}.`;
-  return `Default: ${written} for root, ${forOthers.replace('/STATE', '~/.local/state')} for others (XDG_STATE_HOME counts).`;
+  return `Default: ${written} for root, ${forOthers.replace('/STATE', '~/.local/state')} for other users (respects XDG_STATE_HOME).`;
 }
 
 function globalFlagsOf(all) {
@@ -340,7 +340,7 @@ function environmentSection(page, rows, table) {
       ['B', 'MESOS_'],
       ['I', 'NAME'],
     ],
-    'Every flag can be given by a variable: --work-dir by MESOS_WORK_DIR. Those of a flag are named with it; the first that is set counts. A flag on the command line wins over the environment, that over the file of --config, that over the default. An empty variable counts as absent.',
+    'Every flag can be set with a variable, such as MESOS_WORK_DIR for --work-dir. Each flag lists its variables; the first one that is set applies. The order of precedence is command line, environment, --config file, default. An empty variable is treated as unset.',
   );
 }
 

@@ -9,10 +9,10 @@ export const globalFlags = {
   color: Flags.option({
     options: ['auto', 'always', 'never'] as const,
     default: 'auto' as const,
-    summary: 'colour of the output (also: NO_COLOR)',
+    summary: 'when to colour the output (also: NO_COLOR)',
     helpGroup: 'GLOBAL',
   })(),
-  debug: Flags.boolean({ summary: 'say more about what happens, and where errors come from', helpGroup: 'GLOBAL' }),
+  debug: Flags.boolean({ summary: 'print debug output, including the origin of errors', helpGroup: 'GLOBAL' }),
 };
 
 /** Content for help and man pages for which oclif has no field. */

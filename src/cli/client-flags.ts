@@ -10,32 +10,32 @@ import { Args, Flags } from './oclif.js';
 export const clusterFlags = {
   context: Flags.string({
     char: 'c',
-    summary: 'a cluster by its name, see "mesoctl context --help" (MESOCTL_CONTEXT)',
+    summary: 'context to use; see "mesoctl context --help" (MESOCTL_CONTEXT)',
     helpValue: 'CONTEXT',
     helpGroup: 'GLOBAL',
   }),
   master: Flags.string({
-    summary: `masters; the leader is found (MESOCTL_MASTER, ${DEFAULT_MASTERS})`,
+    summary: `master addresses; the leader is detected (MESOCTL_MASTER, ${DEFAULT_MASTERS})`,
     helpValue: 'HOST:PORT,...',
     helpGroup: 'GLOBAL',
   }),
 };
 
 export const jsonFlag = {
-  json: Flags.boolean({ summary: 'JSON for programs, errors included', helpGroup: 'GLOBAL' }),
+  json: Flags.boolean({ summary: 'print output and errors as JSON', helpGroup: 'GLOBAL' }),
 };
 
 export const clientFlags = { ...globalFlags, ...clusterFlags, ...jsonFlag };
 
 /** Argument of commands that act on one agent. */
 export const agentArgs = {
-  agent: Args.string({ description: 'hostname or id, its last part, or a beginning or end of it', required: true }),
+  agent: Args.string({ description: 'hostname or id, or its last part, prefix or suffix', required: true }),
 };
 
 /** Flags of commands that query agents directly. */
 export const agentFlags = {
   agent: Flags.string({
-    summary: 'only this one, by hostname or id; may be repeated (default: all)',
+    summary: 'select an agent by hostname or id; may be repeated (default: all)',
     helpValue: 'AGENT',
     multiple: true,
     multipleNonGreedy: true,
@@ -44,19 +44,19 @@ export const agentFlags = {
 
 /** Argument of commands that act on machines. It is called `agent` so that shell completion offers agents. */
 export const machineArgs = {
-  agent: Args.string({ description: 'hostnames or ips of machines, or ids of their agents; - reads them from stdin' }),
+  agent: Args.string({ description: 'hostnames, IP addresses or agent ids; - reads them from stdin' }),
 };
 
 /** Flags of commands that send a request and wait for the response. */
 export const queryFlags = {
   ...clientFlags,
   timeout: Flags.string({
-    summary: 'how long to wait for an answer',
+    summary: 'time to wait for a response',
     helpValue: 'DURATION',
     default: '30secs',
     helpGroup: 'GLOBAL',
   }),
-  quiet: Flags.boolean({ char: 'q', summary: 'no talk on stderr, errors only', helpGroup: 'GLOBAL' }),
+  quiet: Flags.boolean({ char: 'q', summary: 'print only errors on stderr', helpGroup: 'GLOBAL' }),
 };
 
 /**
@@ -66,14 +66,14 @@ export const queryFlags = {
 export const patientFlags = {
   ...queryFlags,
   timeout: Flags.string({
-    summary: 'how long to wait for the end of it',
+    summary: 'time to wait for completion',
     helpValue: 'DURATION',
     default: '75secs',
     helpGroup: 'GLOBAL',
   }),
 };
 
-const outputSummary = 'form of the output (default table); --json is -o json';
+const outputSummary = 'output format (default table); --json is short for -o json';
 
 /** Flags of commands that show one object. */
 export const showFlags = {
@@ -87,53 +87,53 @@ export const listFlags = {
     options: ['table', 'wide', 'json', 'yaml', 'name'] as const,
     summary: outputSummary,
   })(),
-  columns: Flags.string({ summary: 'columns to print, in that order', helpValue: 'COLUMN,...' }),
-  sort: Flags.string({ summary: 'field to sort by, - before it turns it round', helpValue: '[-]FIELD' }),
+  columns: Flags.string({ summary: 'columns to print, in order', helpValue: 'COLUMN,...' }),
+  sort: Flags.string({ summary: 'field to sort by; prefix with - to reverse', helpValue: '[-]FIELD' }),
   filter: Flags.string({
-    summary: 'only what fits: words, field=value, !not; see "mesoctl help filters"',
+    summary: 'filter by words, field=value or !not; see "mesoctl help filters"',
     helpValue: 'FILTER',
   }),
   limit: Flags.integer({
     char: 'l',
-    summary: 'rows at most; 0: all (200 on a terminal, else all)',
+    summary: 'maximum rows; 0 for all (200 on a terminal, otherwise all)',
     helpValue: 'N',
     min: 0,
   }),
-  'no-header': Flags.boolean({ summary: 'rows only' }),
+  'no-header': Flags.boolean({ summary: 'omit the header row' }),
 };
 
 /** Flags of commands that print a daemon's log. */
 export const logFlags = {
-  follow: Flags.boolean({ char: 'f', summary: 'go on with what it writes, until Ctrl-C', default: false }),
-  tail: Flags.integer({ char: 'n', summary: 'begin with the last N lines', helpValue: 'N', min: 0 }),
+  follow: Flags.boolean({ char: 'f', summary: 'stream new output until Ctrl-C', default: false }),
+  tail: Flags.integer({ char: 'n', summary: 'start with the last N lines', helpValue: 'N', min: 0 }),
 };
 
 export const watchFlags = {
-  watch: Flags.boolean({ char: 'w', summary: 'follow changes: repaint, or a line each (+ ~ -) in a pipe' }),
+  watch: Flags.boolean({ char: 'w', summary: 'watch for changes; in a pipe, print one line per change (+ ~ -)' }),
 };
 
 /** Flags of commands that prompt for confirmation. */
 export const questionFlags = {
-  confirm: Flags.string({ summary: 'the name, where a context takes that for an answer', helpValue: 'NAME' }),
-  yes: Flags.boolean({ char: 'y', summary: 'do not ask' }),
-  'no-input': Flags.boolean({ summary: 'never ask: where a question is needed, do nothing and fail' }),
+  confirm: Flags.string({ summary: 'confirm by name, if the context requires it', helpValue: 'NAME' }),
+  yes: Flags.boolean({ char: 'y', summary: 'skip the confirmation prompt' }),
+  'no-input': Flags.boolean({ summary: 'never prompt; fail without changes if input is required' }),
 };
 
 /** Confirmation flags plus `--dry-run`. */
 export const changeFlags = {
   ...questionFlags,
-  'dry-run': Flags.boolean({ summary: 'let the master judge it, do nothing', default: false }),
+  'dry-run': Flags.boolean({ summary: 'validate on the master without making changes', default: false }),
 };
 
 /** Flags of reversible changes to master membership. */
 export const membershipFlags = {
-  'dry-run': Flags.boolean({ summary: 'say what would come of it, do nothing', default: false }),
+  'dry-run': Flags.boolean({ summary: 'show the result without making changes', default: false }),
 };
 
 /** Flags of irreversible commands. */
 export const finalFlags = {
-  confirm: Flags.string({ summary: 'the name, instead of typing it when asked', helpValue: 'NAME' }),
-  yes: Flags.boolean({ char: 'y', summary: 'not enough here: --confirm NAME' }),
+  confirm: Flags.string({ summary: 'confirm with this name instead of prompting', helpValue: 'NAME' }),
+  yes: Flags.boolean({ char: 'y', summary: 'not sufficient for this command; use --confirm NAME' }),
   'no-input': questionFlags['no-input'],
   ...membershipFlags,
 };

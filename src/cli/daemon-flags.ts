@@ -28,7 +28,7 @@ export function daemonFlagsOf(table: FlagTable) {
   return {
     ...Object.fromEntries(entries),
     config: Flags.string({
-      summary: 'JSON file of flags; the command line and MESOS_* win over it',
+      summary: 'JSON file of flags; the command line and MESOS_* take precedence',
       helpValue: 'FILE',
       helpGroup: 'OTHER',
     }),

@@ -19,30 +19,30 @@ export interface HelpTopic {
 export const ROOT_SUMMARY = 'a cluster in one command; speaks the Apache Mesos v1 HTTP APIs';
 
 export const ROOT_EXAMPLES: readonly (readonly [command: string, note: string])[] = [
-  ['mesoctl dev -- echo hello', 'a cluster for one task'],
-  ['mesoctl master start', 'a master, port 5050'],
-  ['mesoctl agent join m1:5050', 'this machine runs tasks'],
-  ['mesoctl task launch --mem 64 -- sleep 10', 'run, follow, exit alike'],
-  ['mesoctl top', 'the whole cluster, live'],
+  ['mesoctl dev -- echo hello', 'run one task in a temporary cluster'],
+  ['mesoctl master start', 'start a master on port 5050'],
+  ['mesoctl agent join m1:5050', 'join this machine as an agent'],
+  ['mesoctl task launch --mem 64 -- sleep 10', 'run a task and exit with its status'],
+  ['mesoctl top', 'monitor the cluster'],
 ];
 
 /** Exit statuses by meaning; src/base/error.ts maps error codes to them. */
 export const EXIT_STATUSES: readonly (readonly [status: string, meaning: string])[] = [
-  ['0', 'done'],
-  ['1', 'failed'],
-  ['2', 'wrong usage; nothing was done'],
-  ['3', 'no such object, or several that the name fits'],
-  ['4', 'not allowed'],
-  ['5', 'no leader can be reached; trying again is safe'],
-  ['6', 'refused in the present state'],
-  ['7', '--timeout passed; the work may go on'],
+  ['0', 'success'],
+  ['1', 'failure'],
+  ['2', 'usage error; nothing was changed'],
+  ['3', 'object not found, or the name is ambiguous'],
+  ['4', 'permission denied'],
+  ['5', 'no leader is reachable; safe to retry'],
+  ['6', 'rejected in the current state'],
+  ['7', '--timeout expired; the operation may continue'],
   ['8', 'outcome unknown: the leader was lost after the request was sent'],
-  ['78', 'master start, agent join: no restart helps; the message says what does'],
+  ['78', 'master start, agent join: restarting will not help; see the message for the fix'],
   ['125', 'the command of task launch, task exec or dev could not be run'],
-  ['126, 127', 'its own: it cannot be executed, or was not found'],
-  ['128+n', 'signal n ended it'],
-  ['130', 'Ctrl-C'],
-  ['141', 'nobody reads stdout any more'],
+  ['126, 127', 'the command is not executable, or was not found'],
+  ['128+n', 'terminated by signal n'],
+  ['130', 'interrupted by Ctrl-C'],
+  ['141', 'stdout was closed (broken pipe)'],
 ];
 
 export interface EnvironmentVariable {
@@ -55,82 +55,82 @@ export interface EnvironmentVariable {
 export const ENVIRONMENT: readonly EnvironmentVariable[] = [
   {
     name: 'MESOCTL_MASTER',
-    meaning: 'masters, HOST:PORT joined by commas, where --master is not given; default 127.0.0.1:5050',
+    meaning: 'comma-separated HOST:PORT of the masters, unless --master is given; default 127.0.0.1:5050',
     flags: ['master'],
   },
   {
     name: 'MESOCTL_CONTEXT',
-    meaning: 'the cluster by the name of its context, where neither --context nor --master is given',
+    meaning: 'context to use, unless --context or --master is given',
     flags: ['context'],
   },
   {
     name: 'MESOCTL_TOKEN_FILE',
-    meaning: 'file with an access token, in place of that of a login',
+    meaning: 'access token file; overrides the token saved at login',
     flags: ['master'],
   },
   {
     name: 'MESOCTL_CA_FILE',
-    meaning: 'file with the authorities (PEM) by which masters are known, in place of those of a login',
+    meaning: 'CA certificate file (PEM) for verifying masters; overrides the CAs saved at login',
     flags: ['master'],
   },
   {
     name: 'MESOCTL_ADMIN_SOCKET',
-    meaning: 'socket of a master on this machine, where its work directory is not the usual one',
+    meaning: 'socket of a local master that uses a non-default work directory',
     flags: ['master'],
   },
   {
     name: 'MESOCTL_COMPLETION_TIMEOUT',
-    meaning: 'how long a TAB waits for the names of tasks and agents; default 200ms',
+    meaning: 'time that tab completion waits for task and agent names; default 200ms',
     flags: ['shell'],
   },
   {
     name: 'MESOCTL_ACCESSIBLE',
-    meaning: '1: top tells what changes in sentences, as with --plain; INK_SCREEN_READER=true does the same',
+    meaning: 'if 1, top reports changes in sentences, as with --plain; INK_SCREEN_READER=true does the same',
     flags: ['plain'],
   },
-  { name: 'NO_COLOR', meaning: 'not empty: no colour, unless --color says otherwise', flags: ['color'] },
-  { name: 'FORCE_COLOR', meaning: 'not 0: colour, also where stdout is no terminal', flags: ['color'] },
+  { name: 'NO_COLOR', meaning: 'if not empty, disables colour unless --color overrides it', flags: ['color'] },
+  { name: 'FORCE_COLOR', meaning: 'if not 0, enables colour even when stdout is not a terminal', flags: ['color'] },
 ];
 
 const FLAGS_TOPIC: HelpTopic = {
   name: 'flags',
-  summary: 'flags of the same meaning everywhere, and how flags may be written',
+  summary: 'global flags and flag syntax',
   blocks: [
     {
-      text: 'A flag may stand anywhere after the command; those for all commands also before it. Everything after -- belongs to the task.',
+      text: 'Flags may appear anywhere after the command, and global flags also before it. Everything after -- is passed to the task.',
     },
     {
       terms: [
-        ['--timeout 30s, --timeout=30s', 'with a blank or with ='],
-        ['--agent_ping_timeout 5secs', 'underscores as in Mesos, of master start and agent join'],
+        ['--timeout 30s, --timeout=30s', 'separate the value with a space or ='],
+        ['--agent_ping_timeout 5secs', 'master start and agent join accept Mesos-style underscores'],
         ['--insecure=true, --insecure=false', 'the same as --insecure and --no-insecure'],
       ],
     },
     {
-      text: 'Durations are written 500ms, 15secs or 15s, 10mins or 10m, 2hrs or 2h, 1days or 1d, 2weeks. Sizes of a task are 512 (MB), 512M, 2G; sizes of daemons 64MB, 2GB.',
+      text: 'Durations are written 500ms, 15secs or 15s, 10mins or 10m, 2hrs or 2h, 1days or 1d, 2weeks. Task sizes are written 512 (MB), 512M or 2G. Daemon flags take sizes such as 64MB or 2GB.',
     },
   ],
 };
 
 const FILTERS_TOPIC: HelpTopic = {
   name: 'filters',
-  summary: 'what --filter of lists understands, and / in top',
+  summary: 'filter syntax for --filter in lists and / in top',
   blocks: [
-    { text: 'Parts are separated by blanks, and all of them must hold. Capitals and small letters are the same.' },
+    { text: 'Terms are separated by spaces, and all of them must match. Matching is case-insensitive.' },
     {
       terms: [
-        ['web', 'the word stands anywhere in it: in an id, a name, a host, a message'],
-        ['"out of memory"', 'words with the blanks between them'],
-        ['state=run  state:run', 'the field holds this text; framework=shop finds shop-1 as well'],
-        ['state=failed,lost', 'one of these states; other fields take the comma as it is'],
-        ['host==node-17', 'the field is this text; take this one for what kills'],
-        ['state!=running', 'the field does not hold it'],
-        ['cpu>2  mem>=512M  share<10%', 'numbers, sizes (MB where no unit stands), percentages: = != < <= > >='],
+        ['web', 'the word appears anywhere, such as in an id, name, host or message'],
+        ['"out of memory"', 'a phrase, including its spaces'],
+        ['state=run  state:run', 'the field contains this text; framework=shop also matches shop-1'],
+        ['state=failed,lost', 'one of these states; other fields treat the comma literally'],
+        ['host==node-17', 'exact match; use this for destructive commands'],
+        ['state!=running', 'the field does not contain this text'],
+        ['cpu>2  mem>=512M  share<10%', 'numbers, sizes (MB by default), percentages: = != < <= > >='],
         ['since<5m  timeout<1h20m', 'times: less than five minutes ago, in less than 80 minutes'],
-        ['!web  !role=batch', 'not'],
+        ['!web  !role=batch', 'negation'],
       ],
     },
-    { text: 'Each list has fields of its own; its --help names them. A shell leaves a filter in single quotes alone:' },
+    { text: 'See the --help of each list for its fields. Use single quotes to protect a filter from the shell:' },
     {
       commands: [
         "mesoctl task list --filter 'state=failed since<1h !role=batch'",
@@ -142,22 +142,22 @@ const FILTERS_TOPIC: HelpTopic = {
 
 const EXIT_CODES_TOPIC: HelpTopic = {
   name: 'exit-codes',
-  summary: 'what the exit status of a command says',
+  summary: 'exit statuses and their meanings',
   blocks: [
     { terms: EXIT_STATUSES },
     {
-      text: 'An empty list is no failure. An error ends with its code and its status, for example NO_MASTER 5. With --json it is one object on stderr: {"error": {"code", "message", "details", "try", "exit"}}; stdout stays empty.',
+      text: 'An empty list is not a failure. An error message ends with its code and exit status, for example NO_MASTER 5. With --json it is one object on stderr: {"error": {"code", "message", "details", "try", "exit"}}; stdout stays empty.',
     },
   ],
 };
 
 const ENVIRONMENT_TOPIC: HelpTopic = {
   name: 'environment',
-  summary: 'variables that commands and daemons read',
+  summary: 'environment variables for commands and daemons',
   blocks: [
     { terms: ENVIRONMENT.map(({ name, meaning }) => [name, meaning] as const) },
     {
-      text: 'Daemons read every flag from MESOS_ and its name as well: --work-dir is MESOS_WORK_DIR. A flag wins over its variable, a variable over the configuration file, that over the default. An empty variable counts as absent.',
+      text: 'Every daemon flag can also be set with a MESOS_ variable: --work-dir is MESOS_WORK_DIR. The order of precedence is command line, environment, configuration file, default. An empty variable is treated as unset.',
     },
   ],
 };

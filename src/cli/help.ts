@@ -120,7 +120,7 @@ export class MesoctlHelp extends Help {
   }
 
   /**
-   * Returns one row per command group, in package.json order, such as `task  launch list show  what runs on agents`.
+   * Returns one row per command group, in package.json order, such as `task  launch list show  workloads on agents`.
    */
   #nounRows(): Row[] {
     const described = Object.keys(this.config.pjson.oclif.topics ?? {});

@@ -60,7 +60,7 @@ describe('without a cluster', () => {
     [['task'], 'COMMANDS\n  task launch'],
     [['help', 'task'], 'COMMANDS\n  task launch'],
     [['help', 'flags'], '  --master HOST:PORT,...'],
-    [['help', 'exit-codes'], '\n  5         no leader can be reached'],
+    [['help', 'exit-codes'], '\n  5         no leader is reachable'],
     [['help', 'environment'], '\n  MESOCTL_MASTER '],
     [['help', 'task', 'launch'], 'USAGE  mesoctl task launch'],
   ])('%j explains', async (args, text) => {

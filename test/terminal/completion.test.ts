@@ -133,7 +133,7 @@ describe.each(SHELLS)('%s', (shell) => {
   it(`lists what there is, with what it does`, async () => {
     const program = await open(shell, '127.0.0.1:1');
     program.type('mesoctl \t\t');
-    const screen = await program.waitForText('what runs on agents');
+    const screen = await program.waitForText('workloads on agents');
     expect(screen).toMatch(/doctor\b.*say what this machine offers for each isolator/);
   });
 

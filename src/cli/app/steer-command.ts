@@ -7,7 +7,7 @@ export abstract class SteerCommand extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl app show APP',
     exits:
-      '3 no such app, or several · 5 no services · 6 no such change is under way · 7 not ready within --timeout, it goes on',
+      '3 app not found or ambiguous · 5 services unavailable · 6 no such deployment in progress · 7 not ready within --timeout; the deployment continues',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;

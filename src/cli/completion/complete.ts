@@ -205,7 +205,7 @@ function nextWords(tree: CommandTree, path: readonly string[]): readonly Candida
     found.set(value, { value, description });
   }
   const words = [...found.values()].sort((left, right) => (left.value < right.value ? -1 : 1));
-  return depth > 0 ? words : [...words, { value: 'help', description: 'explain a command or a topic' }];
+  return depth > 0 ? words : [...words, { value: 'help', description: 'show help for a command or topic' }];
 }
 
 function helpCandidates(tree: CommandTree, path: readonly string[]): readonly Candidate[] {

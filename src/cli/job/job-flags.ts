@@ -23,13 +23,13 @@ export const jobFlags = {
   ...flags,
   ...userFlag,
   role: Flags.string({
-    summary: 'role whose resources it uses (*, or the only role of your account)',
+    summary: 'role to allocate resources from (*, or the only role of your account)',
     helpValue: 'ROLE',
     default: '*',
   }),
-  gpus: Flags.integer({ summary: 'GPUs that it has to itself', helpValue: 'N', min: 1, max: 1000 }),
+  gpus: Flags.integer({ summary: 'number of dedicated GPUs', helpValue: 'N', min: 1, max: 1000 }),
   retries: Flags.integer({
-    summary: 'start it again so often after a failure (0)',
+    summary: 'number of retries after a failure (0)',
     helpValue: 'N',
     min: 0,
     max: 1_000_000,
@@ -38,9 +38,9 @@ export const jobFlags = {
 
 /** Flags of commands that start a run and follow it. */
 export const newRunFlags = {
-  detach: Flags.boolean({ char: 'd', summary: 'leave once it is accepted; prints the id of the run' }),
+  detach: Flags.boolean({ char: 'd', summary: 'print the run id and return once the run is accepted' }),
   timeout: Flags.string({
-    summary: 'how long to wait for an agent; the run stays queued then',
+    summary: 'time to wait for an agent; the run stays queued after a timeout',
     helpValue: 'DURATION',
     default: '5mins',
     helpGroup: 'GLOBAL',

@@ -13,18 +13,18 @@ import { DEFAULT_CPUS, DEFAULT_DISK, DEFAULT_MEM } from './task-resources.js';
 /** The flags that override what an image declares. */
 export const imageFlags = {
   entrypoint: Flags.string({
-    summary: "program that replaces the image's ENTRYPOINT and CMD, and gets the words after --",
+    summary: "program that replaces the image's ENTRYPOINT and CMD; receives the arguments after --",
     helpValue: 'PROGRAM',
   }),
   workdir: Flags.string({ summary: 'working directory in the image (its WORKDIR, or /)', helpValue: 'PATH' }),
   'stop-signal': Flags.string({
-    summary: "signal that stops it (the image's STOPSIGNAL, or SIGTERM)",
+    summary: "signal that stops the task (the image's STOPSIGNAL, or SIGTERM)",
     helpValue: 'SIGNAL',
   }),
   'shm-size': Flags.string({ summary: 'size of /dev/shm in the image: 256M, 1G (64M)', helpValue: 'MB' }),
   hostname: Flags.string({ summary: 'host name inside the container', helpValue: 'NAME' }),
   'host-user': Flags.string({
-    summary: "user of the agent that the image's root is mapped to (root, if you may run tasks as root)",
+    summary: "host user that the image's root is mapped to (root, if you may run tasks as root)",
     helpValue: 'USER',
   }),
   'image-semantics': Flags.option({
@@ -35,86 +35,86 @@ export const imageFlags = {
 };
 
 export const taskFlags = {
-  name: Flags.string({ summary: 'name of the task (default: that of the program)', helpValue: 'NAME' }),
+  name: Flags.string({ summary: 'task name (default: the program name)', helpValue: 'NAME' }),
   // These flags have no oclif `default`, because --resources may set the same amounts.
-  cpus: Flags.string({ summary: `cores (${DEFAULT_CPUS})`, helpValue: 'N' }),
-  mem: Flags.string({ summary: `memory, the limit of the task: 512, 512M, 2G (${DEFAULT_MEM})`, helpValue: 'MB' }),
-  disk: Flags.string({ summary: `disk (${DEFAULT_DISK})`, helpValue: 'MB' }),
+  cpus: Flags.string({ summary: `CPU cores (${DEFAULT_CPUS})`, helpValue: 'N' }),
+  mem: Flags.string({ summary: `memory limit: 512, 512M, 2G (${DEFAULT_MEM})`, helpValue: 'MB' }),
+  disk: Flags.string({ summary: `disk space (${DEFAULT_DISK})`, helpValue: 'MB' }),
   resources: Flags.string({
-    summary: "these and any other as Mesos has them: 'cpus:0.5;mem:64;ports:[8080-8081]', or its JSON",
+    summary: "any resources, in Mesos text or JSON format: 'cpus:0.5;mem:64;ports:[8080-8081]'",
     helpValue: 'LIST',
   }),
   env: Flags.string({
     char: 'e',
-    summary: 'environment variable; NAME alone passes on your own',
+    summary: 'environment variable; NAME alone uses your current value',
     helpValue: 'NAME=VALUE',
     multiple: true,
     multipleNonGreedy: true,
   }),
   'env-file': Flags.string({
-    summary: 'file of such variables, one a line, - for stdin; --env wins',
+    summary: 'file of environment variables, one per line, or - for stdin; --env overrides it',
     helpValue: 'FILE',
     multiple: true,
     multipleNonGreedy: true,
   }),
   uri: Flags.string({
-    summary: 'file to fetch into its sandbox, an archive unpacked; add ,cache ,executable ,no-extract or ,as=NAME',
+    summary: 'file to fetch into the sandbox; archives are extracted; add ,cache ,executable ,no-extract or ,as=NAME',
     helpValue: 'URI',
     multiple: true,
     multipleNonGreedy: true,
   }),
   image: Flags.string({
-    summary: 'image whose files it sees: alpine:3.20, registry.lan/shop/web:1.9; without COMMAND runs its own program',
+    summary: 'container image: alpine:3.20, registry.lan/shop/web:1.9; without COMMAND, runs its default command',
     helpValue: 'IMAGE',
   }),
-  args: Flags.boolean({ summary: "pass the words after -- to the image's ENTRYPOINT, as docker run does" }),
+  args: Flags.boolean({ summary: "pass the arguments after -- to the image's ENTRYPOINT, as docker run does" }),
   'image-secret-file': Flags.string({
-    summary: 'credentials for its registry, as docker login writes them (default: those of the agent)',
+    summary: "registry credentials file in docker login format (default: the agent's credentials)",
     helpValue: 'FILE',
   }),
   runtime: Flags.option({
     options: RUNTIMES,
-    summary: 'docker: in a container of the Docker engine there; lxc: a whole system (default: by the agent itself)',
+    summary: 'container runtime: docker for Docker Engine, lxc for a system container (default: built-in)',
     helpValue: 'NAME',
   })(),
   'docker-param': Flags.string({
-    summary: 'any other flag of docker run, without dashes in front: shm-size=1g, cap-add=NET_ADMIN',
+    summary: 'additional docker run flag, without leading dashes: shm-size=1g, cap-add=NET_ADMIN',
     helpValue: 'KEY=VALUE',
     multiple: true,
     multipleNonGreedy: true,
   }),
   pull: Flags.option({
     options: ['always', 'missing'] as const,
-    summary: 'always: ask its registry although the agent has the image (missing)',
+    summary: 'image pull policy; always checks the registry even if the image is cached (missing)',
     helpValue: 'WHEN',
   })(),
   volume: Flags.string({
     char: 'v',
-    summary: 'file or directory of the machine, and where the task sees it: /srv/data:data, /etc/app.conf:app.conf:ro',
+    summary: 'host file or directory to mount, and its path in the task: /srv/data:data, /etc/app.conf:app.conf:ro',
     helpValue: 'PATH:PLACE',
     multiple: true,
     multipleNonGreedy: true,
   }),
   'volume-driver': Flags.string({
-    summary: 'Docker volume driver of the agents that brings volumes with a name, as in orders:data',
+    summary: 'Docker volume driver on the agents for named volumes, such as orders:data',
     helpValue: 'NAME',
   }),
   network: Flags.string({
-    summary: 'host, bridge, or a plugin network of the agents (host; bridge with --publish or --runtime docker)',
+    summary: 'host, bridge, or a CNI network of the agents (host; bridge with --publish or --runtime docker)',
     helpValue: 'NAME',
     multiple: true,
     multipleNonGreedy: true,
   }),
   publish: Flags.string({
     char: 'p',
-    summary: 'port of that network that others reach by a port of the machine: 8080:80, 53:53/udp; 80 alone: by any',
+    summary: 'publish a container port on the host: 8080:80, 53:53/udp; 80 alone uses any host port',
     helpValue: '[PORT:]PORT',
     multiple: true,
     multipleNonGreedy: true,
   }),
   ...imageFlags,
   user: Flags.string({
-    summary: "user it runs as; in an image also UID:GID (you, or the image's USER)",
+    summary: "user to run as; with an image, also UID:GID (you, or the image's USER)",
     helpValue: 'USER',
   }),
   grace: Flags.string({
@@ -122,25 +122,25 @@ export const taskFlags = {
     helpValue: 'DURATION',
   }),
   'kill-after': Flags.string({
-    summary: 'end it, as failed, when it has run this long (never)',
+    summary: 'kill the task and mark it failed after it has run this long (never)',
     helpValue: 'DURATION',
   }),
   'health-http': Flags.string({
-    summary: 'healthy while this answers 200 to 399: 8080/ready; https://:8443/ready',
+    summary: 'HTTP health check, passing on 200 to 399: 8080/ready; https://:8443/ready',
     helpValue: 'PORT/PATH',
   }),
-  'health-tcp': Flags.string({ summary: 'healthy while this port takes connections', helpValue: 'PORT' }),
-  'health-cmd': Flags.string({ summary: 'healthy while this succeeds, run beside the task', helpValue: 'COMMAND' }),
-  'health-interval': Flags.string({ summary: 'time between two checks (10s)', helpValue: 'DURATION' }),
-  'health-timeout': Flags.string({ summary: 'time a check may take (20s)', helpValue: 'DURATION' }),
+  'health-tcp': Flags.string({ summary: 'TCP health check on this port', helpValue: 'PORT' }),
+  'health-cmd': Flags.string({ summary: 'health check command to run alongside the task', helpValue: 'COMMAND' }),
+  'health-interval': Flags.string({ summary: 'interval between health checks (10s)', helpValue: 'DURATION' }),
+  'health-timeout': Flags.string({ summary: 'timeout of each health check (20s)', helpValue: 'DURATION' }),
   'health-retries': Flags.integer({
-    summary: 'failures in a row after which the task is killed (3)',
+    summary: 'consecutive failures before the task is killed (3)',
     helpValue: 'N',
     min: 1,
     max: 1_000_000,
   }),
   'health-start-period': Flags.string({
-    summary: 'failures this early do not count (10s)',
+    summary: 'startup period in which failures are ignored (10s)',
     helpValue: 'DURATION',
   }),
 };

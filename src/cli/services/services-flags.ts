@@ -5,23 +5,27 @@ import { Args, Flags } from '../oclif.js';
 export const servicesFlags = {
   ...queryFlags,
   services: Flags.string({
-    summary: 'where services answer (MESOCTL_SERVICES; default: as the masters say)',
+    summary: 'address of the services API (MESOCTL_SERVICES; default: discovered from the masters)',
     helpValue: 'HOST:PORT',
     helpGroup: 'GLOBAL',
   }),
 };
 
 export const appArgs = {
-  app: Args.string({ description: 'its id, or an end of it that no other has', required: true }),
+  app: Args.string({ description: 'id, or a unique suffix of it', required: true }),
 };
 
 /** Flags of commands that wait for a deployment. */
 export const rolloutFlags = {
-  detach: Flags.boolean({ char: 'd', summary: 'leave once the change is accepted' }),
-  force: Flags.boolean({ summary: 'end changes of the same apps that are under way' }),
-  message: Flags.string({ char: 'm', summary: 'why; app history has it beside who you are', helpValue: 'TEXT' }),
+  detach: Flags.boolean({ char: 'd', summary: 'return once the change is accepted' }),
+  force: Flags.boolean({ summary: 'cancel deployments in progress for the same apps' }),
+  message: Flags.string({
+    char: 'm',
+    summary: 'reason for the change; recorded with your name in app history',
+    helpValue: 'TEXT',
+  }),
   timeout: Flags.string({
-    summary: 'how long to wait until it is carried out; it goes on then',
+    summary: 'time to wait for the change; it continues after a timeout',
     helpValue: 'DURATION',
     default: '10mins',
     helpGroup: 'GLOBAL',
@@ -29,7 +33,7 @@ export const rolloutFlags = {
 };
 
 export const readyTimeoutFlag = Flags.string({
-  summary: 'how long to wait until it is ready; it goes on then',
+  summary: 'time to wait for readiness; the deployment continues after a timeout',
   helpValue: 'DURATION',
   default: '5mins',
   helpGroup: 'GLOBAL',
@@ -38,7 +42,7 @@ export const readyTimeoutFlag = Flags.string({
 /** The `--user` flag. Apps and jobs run unattended, so it does not default to the invoking user. */
 export const userFlag = {
   user: Flags.string({
-    summary: "user it runs as; in an image also UID:GID (the masters' --services-user, or the image's USER)",
+    summary: "user to run as; with an image, also UID:GID (the masters' --services-user, or the image's USER)",
     helpValue: 'USER',
   }),
 };

@@ -17,7 +17,7 @@ export const AGENT_DRIVER_FLAGS = {
   v0Drivers: flag<boolean>(
     {
       name: 'v0-drivers',
-      summary: 'take executors on the old driver (MesosExecutorDriver) beside those on the v1 API',
+      summary: 'accept executors that use the v0 driver (MesosExecutorDriver) in addition to the v1 API',
       kind: kinds.boolean,
       group,
     },
@@ -25,7 +25,7 @@ export const AGENT_DRIVER_FLAGS = {
   ),
   nativeJavaLibrary: optionalFlag<string>({
     name: 'native-java-library',
-    summary: 'libmesos.so on this machine, for executors and tasks without an image that load it',
+    summary: 'path of libmesos.so on this host, for executors and tasks that load it and have no image',
     kind: absolutePath,
     group,
   }),

@@ -28,19 +28,19 @@ export const AGENT_FLAGS = {
   ...AGENT_ACCESS_FLAGS,
   masters: optionalFlag<readonly string[]>({
     name: 'master',
-    summary: 'the masters; the same as the argument',
+    summary: 'master addresses; an alternative to the argument',
     kind: kinds.masters,
     group: 'cluster',
   }),
   resources: optionalFlag<string>({
     name: 'resources',
-    summary: 'what to offer, as name(role):value;... or a JSON array (default: what the machine has)',
+    summary: 'resources to offer, as name(role):value;... or a JSON array (default: detected)',
     kind: kinds.textOf('RESOURCES', 'resources, for example cpus:4;mem:8192;ports:[31000-32000]', checkResources),
     group: 'cluster',
   }),
   attributes: optionalFlag<string>({
     name: 'attributes',
-    summary: 'facts about the machine, as name:value;...',
+    summary: 'agent attributes, as name:value;...',
     kind: {
       ...kinds.textOf('ATTRIBUTES', 'attributes, for example rack:b2;ssd:1', checkAttributes),
       doubt: doubtAboutAttributes,
@@ -50,7 +50,7 @@ export const AGENT_FLAGS = {
   defaultRole: flag<string>(
     {
       name: 'default-role',
-      summary: 'role of resources that name none',
+      summary: 'role for resources that do not specify one',
       kind: kinds.textOf('ROLE', 'the name of a role', validateRole),
       group: 'cluster',
     },
@@ -59,7 +59,7 @@ export const AGENT_FLAGS = {
   containerizers: flag<readonly string[]>(
     {
       name: 'containerizers',
-      summary: 'who may make containers, joined by commas: mesos, docker (a Docker engine), lxc',
+      summary: 'comma-separated containerizers to enable: mesos, docker (Docker Engine), lxc',
       kind: kinds.list('NAME,...', checkContainerizers),
       group: 'isolation',
     },
@@ -67,14 +67,14 @@ export const AGENT_FLAGS = {
   ),
   isolation: optionalFlag<readonly string[]>({
     name: 'isolation',
-    summary: 'isolators, joined by commas; auto (default) is the strongest that works here, never less than before',
+    summary: 'comma-separated isolators; auto (default) selects the strongest available, never weaker than before',
     kind: kinds.list('NAME,...', checkIsolation),
     group: 'isolation',
   }),
   cgroupsRoot: flag<string>(
     {
       name: 'cgroups-root',
-      summary: 'directory of the containers below the cgroup v2 mount; a second agent gets one in it',
+      summary: 'parent cgroup of containers, relative to the cgroup v2 mount; a second agent uses a child of it',
       kind: kinds.textOf('DIR', 'a directory below the cgroup v2 mount, for example mesos', checkCgroupsRoot),
       group: 'isolation',
     },
@@ -83,7 +83,7 @@ export const AGENT_FLAGS = {
   cgroupsEnableCfs: flag<boolean>(
     {
       name: 'cgroups-enable-cfs',
-      summary: 'a task gets no more cpu than it asked for, even where the machine is idle',
+      summary: 'limit each task to its requested CPU, even when the host is idle',
       kind: kinds.boolean,
       group: 'isolation',
     },
@@ -92,7 +92,7 @@ export const AGENT_FLAGS = {
   resourceEstimator: flag<'none' | 'fixed' | 'pressure'>(
     {
       name: 'resource-estimator',
-      summary: 'who says what is lent as revocable resources: pressure measures what tasks do not use',
+      summary: 'estimator of revocable resources; pressure measures what tasks leave unused',
       kind: kinds.oneOf(['none', 'fixed', 'pressure'], { org_apache_mesos_fixedresourceestimator: 'fixed' }),
       group: 'isolation',
     },
@@ -100,14 +100,14 @@ export const AGENT_FLAGS = {
   ),
   oversubscribedResources: optionalFlag<string>({
     name: 'oversubscribed-resources',
-    summary: 'what --resource-estimator=fixed lends, and the most that pressure does',
+    summary: 'revocable resources to offer with --resource-estimator=fixed; the maximum with pressure',
     kind: kinds.textOf('RESOURCES', 'cpus, memory and the like, for example cpus:4;mem:8192', checkLent),
     group: 'isolation',
   }),
   oversubscribedResourcesIntervalMs: flag<number>(
     {
       name: 'oversubscribed-resources-interval',
-      summary: 'time between looks at what can be lent',
+      summary: 'interval between estimates of revocable resources',
       kind: kinds.duration({ min: 1 }),
       group: 'isolation',
     },
@@ -116,7 +116,8 @@ export const AGENT_FLAGS = {
   qosController: flag<'none' | 'load' | 'pressure'>(
     {
       name: 'qos-controller',
-      summary: 'who takes back what is lent: pressure as soon as other tasks lack it, load above a load',
+      summary:
+        'controller that reclaims revocable resources: pressure when other tasks need them, load above a threshold',
       kind: kinds.oneOf(['none', 'load', 'pressure'], { org_apache_mesos_loadqoscontroller: 'load' }),
       group: 'isolation',
     },
@@ -125,7 +126,7 @@ export const AGENT_FLAGS = {
   qosCorrectionIntervalMinMs: flag<number>(
     {
       name: 'qos-correction-interval-min',
-      summary: 'least time between looks at whether something has to be taken back (never below 2secs)',
+      summary: 'minimum interval between checks for resources to reclaim (never below 2secs)',
       kind: kinds.duration({ min: 0 }),
       group: 'isolation',
     },
@@ -133,20 +134,20 @@ export const AGENT_FLAGS = {
   ),
   qosLoad5Threshold: optionalFlag<number>({
     name: 'qos-load5-threshold',
-    summary: 'load of 5 minutes above which --qos-controller=load takes everything back',
+    summary: '5-minute load average above which --qos-controller=load reclaims all revocable resources',
     kind: kinds.fraction({ min: 0, max: 100_000 }),
     group: 'isolation',
   }),
   qosLoad15Threshold: optionalFlag<number>({
     name: 'qos-load15-threshold',
-    summary: 'the same for the load of 15 minutes',
+    summary: '15-minute load average above which --qos-controller=load reclaims all revocable resources',
     kind: kinds.fraction({ min: 0, max: 100_000 }),
     group: 'isolation',
   }),
   revocableCpuLowPriority: flag<boolean>(
     {
       name: 'revocable-cpu-low-priority',
-      summary: 'tasks on revocable cpus get them only while nobody else wants them',
+      summary: 'run tasks on revocable CPUs only while the CPUs are otherwise idle',
       kind: kinds.boolean,
       group: 'isolation',
     },
@@ -155,7 +156,7 @@ export const AGENT_FLAGS = {
   pidsLimit: flag<number>(
     {
       name: 'pids-limit',
-      summary: 'processes and threads of one container',
+      summary: 'maximum processes and threads per container',
       kind: kinds.integer({ min: 1, max: 4_194_304 }),
       group: 'isolation',
     },
@@ -163,69 +164,69 @@ export const AGENT_FLAGS = {
   ),
   cpusetCpus: optionalFlag<string>({
     name: 'cpuset-cpus',
-    summary: 'cpus that tasks run on (default: all); needs cgroups/cpuset in --isolation',
+    summary: 'CPUs that tasks run on (default: all); requires cgroups/cpuset in --isolation',
     kind: limitKinds.cpus,
     group: 'isolation',
   }),
   ioLimits: optionalFlag<IoLimits>({
     name: 'io-limits',
-    summary: 'most that one container reads and writes a second on the disk of --work-dir; needs cgroups/io',
+    summary: 'per-container read and write limits per second on the disk of --work-dir; requires cgroups/io',
     kind: limitKinds.ioLimits,
     group: 'isolation',
   }),
   hugetlbLimits: optionalFlag<HugetlbLimits>({
     name: 'hugetlb-limits',
-    summary: 'most huge pages of one container, by their size; needs cgroups/hugetlb in --isolation',
+    summary: 'per-container huge page limits by page size; requires cgroups/hugetlb in --isolation',
     kind: limitKinds.hugetlbLimits,
     group: 'isolation',
   }),
   allowedDevices: optionalFlag<readonly mesos.DeviceAccess[]>({
     name: 'allowed-devices',
-    summary: 'what tasks can use beside the usual devices; needs cgroups/devices or linux/devices in --isolation',
+    summary: 'devices to allow in addition to the defaults; requires cgroups/devices or linux/devices in --isolation',
     kind: limitKinds.devices,
     group: 'isolation',
   }),
   nvidiaGpuDevices: optionalFlag<readonly number[]>({
     name: 'nvidia-gpu-devices',
-    summary: 'GPUs for tasks, as nvidia-smi counts them (default: all); needs gpu/nvidia in --isolation',
+    summary: 'GPUs for tasks, by nvidia-smi index (default: all); requires gpu/nvidia in --isolation',
     kind: limitKinds.gpus,
     group: 'isolation',
   }),
   effectiveCapabilities: optionalFlag<readonly CapabilityName[]>({
     name: 'effective-capabilities',
     aliases: ['allowed-capabilities'],
-    summary: 'capabilities of tasks that ask for none; needs linux/capabilities in --isolation',
+    summary: 'default capabilities of tasks; requires linux/capabilities in --isolation',
     kind: kinds.capabilities,
     group: 'isolation',
   }),
   boundingCapabilities: optionalFlag<readonly CapabilityName[]>({
     name: 'bounding-capabilities',
-    summary: 'capabilities that tasks can ask for, and no others (default: all); needs linux/capabilities',
+    summary: 'capabilities that tasks may request (default: all); requires linux/capabilities',
     kind: kinds.capabilities,
     group: 'isolation',
   }),
   seccompConfigDir: optionalFlag<string>({
     name: 'seccomp-config-dir',
-    summary: "directory of seccomp profiles in Docker's format; needs linux/seccomp in --isolation",
+    summary: "directory of seccomp profiles in Docker's format; requires linux/seccomp in --isolation",
     kind: kinds.path,
     group: 'isolation',
   }),
   seccompProfileName: optionalFlag<string>({
     name: 'seccomp-profile-name',
-    summary: 'which of them tasks have that ask for none (default: no filter)',
+    summary: 'seccomp profile for tasks that do not specify one (default: no filter)',
     kind: kinds.text,
     group: 'isolation',
   }),
   defaultShmSizeBytes: optionalFlag<number>({
     name: 'default-container-shm-size',
-    summary: "size of /dev/shm of tasks that do not say it (default: half of the machine's memory)",
+    summary: "size of /dev/shm for tasks that do not specify one (default: half of the host's memory)",
     kind: kinds.size({ min: 4096 }),
     group: 'isolation',
   }),
   disallowsAgentIpc: flag<boolean>(
     {
       name: 'disallow-sharing-agent-ipc-namespace',
-      summary: 'no task has the shared memory of the machine, also if it asks for it',
+      summary: "prevent tasks from sharing the host's IPC namespace, even on request",
       kind: kinds.boolean,
       group: 'isolation',
     },
@@ -234,14 +235,14 @@ export const AGENT_FLAGS = {
   userNamespaceFirstId: optionalFlag<number>({
     name: 'user-namespace-first-id',
     summary:
-      'the first of 65536 user ids of this machine that are nobody but root and others in containers (default: 1879048192); needs namespaces/user',
+      'first of 65536 host user ids reserved for container users, including root (default: 1879048192); requires namespaces/user',
     kind: kinds.integer({ min: 65_536, max: 4_294_901_759 }),
     group: 'isolation',
   }),
   disallowsAgentPids: flag<boolean>(
     {
       name: 'disallow-sharing-agent-pid-namespace',
-      summary: 'no task sees the processes of the machine, also if it asks for it',
+      summary: "prevent tasks from sharing the host's PID namespace, even on request",
       kind: kinds.boolean,
       group: 'isolation',
     },
@@ -250,7 +251,7 @@ export const AGENT_FLAGS = {
   enforcesDiskQuota: flag<boolean>(
     {
       name: 'enforce-container-disk-quota',
-      summary: 'end tasks that take more of the disk than they asked for; needs disk/du or disk/xfs',
+      summary: 'kill tasks that exceed their disk quota; requires disk/du or disk/xfs',
       kind: kinds.boolean,
       group: 'isolation',
     },
@@ -259,7 +260,7 @@ export const AGENT_FLAGS = {
   containerDiskWatchIntervalMs: flag<number>(
     {
       name: 'container-disk-watch-interval',
-      summary: 'time between looks at what tasks take of the disk',
+      summary: 'interval between checks of task disk usage',
       kind: kinds.duration({ min: 1 }),
       group: 'isolation',
     },
@@ -268,7 +269,7 @@ export const AGENT_FLAGS = {
   xfsProjectRange: flag<readonly number[]>(
     {
       name: 'xfs-project-range',
-      summary: 'projects for the quotas of disk/xfs; nobody else may use them on that disk',
+      summary: 'project ids for disk/xfs quotas; nothing else may use them on that disk',
       kind: kinds.ranges({ min: 1, max: 4_294_967_294 }),
       group: 'isolation',
     },
@@ -277,7 +278,7 @@ export const AGENT_FLAGS = {
   xfsKillsContainers: flag<boolean>(
     {
       name: 'xfs-kill-containers',
-      summary: 'with disk/xfs: end tasks that reach their quota, in place of refusing them more',
+      summary: 'with disk/xfs, kill tasks that reach their quota instead of failing their writes',
       kind: kinds.boolean,
       group: 'isolation',
     },
@@ -286,7 +287,7 @@ export const AGENT_FLAGS = {
   enforcesPorts: flag<boolean>(
     {
       name: 'enforce-container-ports',
-      summary: 'end tasks that listen on ports that they were not given; needs network/ports in --isolation',
+      summary: 'kill tasks that listen on ports not allocated to them; requires network/ports in --isolation',
       kind: kinds.boolean,
       group: 'isolation',
     },
@@ -295,7 +296,7 @@ export const AGENT_FLAGS = {
   containerPortsWatchIntervalMs: flag<number>(
     {
       name: 'container-ports-watch-interval',
-      summary: 'time between looks at the ports on which tasks listen',
+      summary: 'interval between checks of the ports that tasks listen on',
       kind: kinds.duration({ min: 1 }),
       group: 'isolation',
     },
@@ -304,7 +305,7 @@ export const AGENT_FLAGS = {
   checksAgentPortsOnly: flag<boolean>(
     {
       name: 'check-agent-port-range-only',
-      summary: 'look only at ports that the agent offers: others are free for all',
+      summary: 'check only ports that the agent offers; other ports are unrestricted',
       kind: kinds.boolean,
       group: 'isolation',
     },
@@ -312,14 +313,14 @@ export const AGENT_FLAGS = {
   ),
   isolatedPorts: optionalFlag<readonly number[]>({
     name: 'container-ports-isolated-range',
-    summary: 'look only at these ports (default: all)',
+    summary: 'check only these ports (default: all)',
     kind: kinds.ranges({ min: 0, max: 65_535 }),
     group: 'isolation',
   }),
   switchUser: flag<boolean>(
     {
       name: 'switch-user',
-      summary: "run tasks as their framework's or their own user, not as the agent's",
+      summary: "run tasks as the task's or framework's user instead of the agent's",
       kind: kinds.boolean,
       group: 'tasks',
     },
@@ -328,7 +329,7 @@ export const AGENT_FLAGS = {
   executorEnvironmentVariables: flag<Readonly<Record<string, string>>>(
     {
       name: 'executor-environment-variables',
-      summary: 'environment of all executors and command tasks',
+      summary: 'environment variables for all executors and command tasks',
       kind: kinds.environmentVariables,
       group: 'tasks',
     },
@@ -338,7 +339,7 @@ export const AGENT_FLAGS = {
   executorShutdownGracePeriodMs: flag<number>(
     {
       name: 'executor-shutdown-grace-period',
-      summary: 'time between asking an executor to end and killing it',
+      summary: 'time to wait for an executor to shut down before killing it',
       kind: kinds.duration({ min: 0 }),
       group: 'tasks',
     },
@@ -347,7 +348,7 @@ export const AGENT_FLAGS = {
   executorRegistrationTimeoutMs: flag<number>(
     {
       name: 'executor-registration-timeout',
-      summary: 'time that an executor has from its launch until it subscribes',
+      summary: 'time to wait for an executor to subscribe after launch',
       kind: kinds.duration({ min: 1000 }),
       group: 'tasks',
     },
@@ -356,7 +357,7 @@ export const AGENT_FLAGS = {
   executorReregistrationTimeoutMs: flag<number>(
     {
       name: 'executor-reregistration-timeout',
-      summary: 'longest retry interval of executors; after a restart the agent waits 15 times as long for them',
+      summary: 'maximum executor retry interval; a restarted agent waits 15 times as long for executors',
       kind: kinds.duration({ min: 1, max: 15_000 }),
       group: 'tasks',
     },
@@ -365,7 +366,7 @@ export const AGENT_FLAGS = {
   recoveryTimeoutMs: flag<number>(
     {
       name: 'recovery-timeout',
-      summary: 'time after which executors that wait for their agent give up',
+      summary: 'time that executors wait for their agent before exiting',
       kind: kinds.duration({ min: 1000 }),
       group: 'tasks',
     },
@@ -374,7 +375,7 @@ export const AGENT_FLAGS = {
   reconfigurationPolicy: flag<'equal' | 'additive'>(
     {
       name: 'reconfiguration-policy',
-      summary: 'what may differ from the last start without a new agent id',
+      summary: 'configuration changes allowed across restarts without a new agent id',
       kind: kinds.oneOf(['equal', 'additive']),
       group: 'tasks',
     },
@@ -392,7 +393,7 @@ export const AGENT_FLAGS = {
   maxLogFiles: flag<number>(
     {
       name: 'max-log-files',
-      summary: 'rotated files kept of each, stdout.1 being the newest',
+      summary: 'rotated files to keep per stream; stdout.1 is the newest',
       kind: kinds.integer({ min: 0, max: 1000 }),
       group: 'tasks',
     },
@@ -400,14 +401,14 @@ export const AGENT_FLAGS = {
   ),
   fetcherCacheDir: optionalFlag<string>({
     name: 'fetcher-cache-dir',
-    summary: 'where files that tasks fetch are kept for the next task (default: in the work directory)',
+    summary: 'cache directory for fetched files (default: in the work directory)',
     kind: kinds.path,
     group: 'storage',
   }),
   fetcherCacheSizeBytes: flag<number>(
     {
       name: 'fetcher-cache-size',
-      summary: 'most room that these files take together',
+      summary: 'maximum total size of the fetcher cache',
       kind: kinds.size({ min: 0 }),
       group: 'storage',
     },
@@ -416,7 +417,7 @@ export const AGENT_FLAGS = {
   fetcherStallTimeoutMs: flag<number>(
     {
       name: 'fetcher-stall-timeout',
-      summary: 'time after which a fetch that brings less than a byte a second has failed',
+      summary: 'fail a download that stays below one byte per second for this long',
       kind: kinds.duration({ min: 1000 }),
       group: 'tasks',
     },
@@ -425,7 +426,7 @@ export const AGENT_FLAGS = {
   fetcherCommands: flag<Readonly<Record<string, string>>>(
     {
       name: 'fetcher-commands',
-      summary: 'commands for sh that fetch files of other schemes: each writes the file "$URI" to its output',
+      summary: 'sh commands that fetch other URI schemes; each writes the contents of "$URI" to stdout',
       kind: kinds.commandsByScheme,
       group: 'tasks',
     },
@@ -433,14 +434,14 @@ export const AGENT_FLAGS = {
   ),
   frameworksHome: optionalFlag<string>({
     name: 'frameworks-home',
-    summary: 'directory in which files of tasks are looked for that have a relative path',
+    summary: 'base directory for task URIs that are relative paths',
     kind: kinds.path,
     group: 'tasks',
   }),
   dockerSocket: flag<Place>(
     {
       name: 'docker-socket',
-      summary: 'where the Docker engine listens that makes containers for --containerizers=docker',
+      summary: 'Docker Engine socket for --containerizers=docker',
       kind: imageKinds.enginePlace,
       group: 'tasks',
     },
@@ -449,14 +450,14 @@ export const AGENT_FLAGS = {
   ...AGENT_IMAGE_FLAGS,
   volumeCreationDirs: optionalFlag<readonly string[]>({
     name: 'host-path-volume-force-creation',
-    summary: 'where directories of the machine that volumes name are made if they are missing',
+    summary: 'directories under which missing host paths of volumes are created',
     kind: kinds.directories,
     group: 'tasks',
   }),
   volumeDriverDirs: flag<readonly string[]>(
     {
       name: 'volume-driver-dirs',
-      summary: "where volume drivers of Docker's kind have their sockets and spec files",
+      summary: 'directories with the sockets and spec files of Docker volume drivers',
       kind: kinds.directories,
       group: 'tasks',
     },
@@ -464,27 +465,26 @@ export const AGENT_FLAGS = {
   ),
   networkCniConfigDir: optionalFlag<string>({
     name: 'network-cni-config-dir',
-    summary:
-      'directory that says which networks tasks can have by plugins (CNI); read again as it changes (/etc/cni/net.d)',
+    summary: 'directory of CNI network configurations; reloaded on change (/etc/cni/net.d)',
     kind: kinds.path,
     group: 'tasks',
   }),
   networkCniPluginsDirs: optionalFlag<readonly string[]>({
     name: 'network-cni-plugins-dir',
-    summary: 'where these plugins are (/opt/cni/bin, /usr/lib/cni, /usr/libexec/cni)',
+    summary: 'directories of CNI plugins (/opt/cni/bin, /usr/lib/cni, /usr/libexec/cni)',
     kind: kinds.directories,
     group: 'tasks',
   }),
   networkBridgeSubnet: optionalFlag<string>({
     name: 'network-bridge-subnet',
-    summary: 'addresses of tasks in the network "bridge" (default: some that this machine does not use)',
+    summary: 'subnet for tasks on the "bridge" network (default: one that this host does not use)',
     kind: kinds.textOf('ADDRESS/BITS', 'a range of IPv4 addresses, for example 10.1.2.0/24', checkSubnet),
     group: 'tasks',
   }),
   registrationBackoffFactorMs: flag<number>(
     {
       name: 'registration-backoff-factor',
-      summary: 'the first wait before registering again is a random part of this',
+      summary: 'upper limit of the random delay before the first registration retry',
       kind: kinds.duration({ min: 1, max: MINUTE_MS }),
       group: 'limits',
     },
@@ -493,7 +493,7 @@ export const AGENT_FLAGS = {
   gcDelayMs: flag<number>(
     {
       name: 'gc-delay',
-      summary: 'longest time that sandboxes of ended tasks stay',
+      summary: 'maximum time to keep sandboxes of terminated tasks',
       kind: kinds.duration({ min: 0 }),
       group: 'storage',
     },
@@ -502,7 +502,7 @@ export const AGENT_FLAGS = {
   gcDiskHeadroom: flag<number>(
     {
       name: 'gc-disk-headroom',
-      summary: 'part of the disk that is to stay free; sandboxes go earlier for it',
+      summary: 'fraction of the disk to keep free by deleting sandboxes early',
       kind: kinds.fraction({ min: 0, max: 1 }),
       group: 'storage',
     },
@@ -511,7 +511,7 @@ export const AGENT_FLAGS = {
   diskWatchIntervalMs: flag<number>(
     {
       name: 'disk-watch-interval',
-      summary: 'time between looks at the free disk space',
+      summary: 'interval between checks of free disk space',
       kind: kinds.duration({ min: 1000 }),
       group: 'storage',
     },

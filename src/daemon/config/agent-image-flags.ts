@@ -7,7 +7,7 @@ export const AGENT_IMAGE_FLAGS = {
   dockerRegistry: flag<string>(
     {
       name: 'docker-registry',
-      summary: 'where images come from whose names have no registry: a URL, or a directory of archives',
+      summary: 'default registry for image names without one: a URL or a directory of archives',
       kind: imageKinds.registry,
       group: 'tasks',
     },
@@ -16,7 +16,7 @@ export const AGENT_IMAGE_FLAGS = {
   dockerMirrors: flag<Readonly<Record<string, readonly string[]>>>(
     {
       name: 'docker-mirrors',
-      summary: 'URLs that are asked for images before a registry is, by its name',
+      summary: 'mirror URLs to try first, by registry name',
       kind: imageKinds.mirrors,
       group: 'tasks',
     },
@@ -24,7 +24,7 @@ export const AGENT_IMAGE_FLAGS = {
   ),
   dockerConfig: optionalFlag<string>({
     name: 'docker-config',
-    summary: 'file with credentials for registries, as docker login writes it; read at each pull',
+    summary: 'registry credentials file in docker login format; read at each pull',
     kind: imageKinds.dockerConfig,
     group: 'tasks',
   }),
@@ -48,14 +48,14 @@ export const AGENT_IMAGE_FLAGS = {
   ),
   dockerStoreDir: optionalFlag<string>({
     name: 'docker-store-dir',
-    summary: 'where images are kept (default: in the work directory)',
+    summary: 'image store directory (default: in the work directory)',
     kind: kinds.path,
     group: 'storage',
   }),
   imageCollection: flag<imageKinds.ImageCollection>(
     {
       name: 'image-gc-config',
-      summary: 'how much of the disk is to stay free of images that nobody uses, how often to look, which stay',
+      summary: 'image garbage collection settings: disk headroom, check interval and excluded images',
       kind: imageKinds.imageCollection,
       group: 'storage',
     },

@@ -15,41 +15,40 @@ function demand(name: string, summary: string, aliases: readonly string[] = []) 
 }
 
 export const AUTHENTICATION_FLAGS = {
-  authenticatesReaders: demand('authenticate-http-readonly', 'demand credentials for documents that are only read'),
-  authenticatesOperators: demand('authenticate-http-readwrite', 'demand credentials for the operator API', [
+  authenticatesReaders: demand('authenticate-http-readonly', 'require credentials for read-only endpoints'),
+  authenticatesOperators: demand('authenticate-http-readwrite', 'require credentials for the operator API', [
     'authenticate-http',
   ]),
-  authenticatesHttpFrameworks: demand('authenticate-http-frameworks', 'demand credentials for the scheduler API'),
+  authenticatesHttpFrameworks: demand('authenticate-http-frameworks', 'require credentials for the scheduler API'),
   authenticatesFrameworks: demand(
     'authenticate-frameworks',
-    'demand credentials of old drivers; either of the two flags alone counts for both',
+    'require credentials from v0 drivers; if only this or --authenticate-http-frameworks is set, it applies to both',
     ['authenticate'],
   ),
-  authenticatesAgents: demand('authenticate-agents', 'demand a certificate or a credential of agents', [
+  authenticatesAgents: demand('authenticate-agents', 'require a certificate or credential from agents', [
     'authenticate-slaves',
   ]),
   credentials: optionalFlag<string>({
     name: 'credentials',
-    summary:
-      'file of principals and secrets that count besides accounts: JSON as of Mesos, or "PRINCIPAL SECRET" lines',
+    summary: 'file of principals and secrets accepted in addition to accounts: Mesos JSON, or "PRINCIPAL SECRET" lines',
     kind: kinds.path,
     group: 'security',
   }),
   httpAuthenticators: optionalFlag<'basic'>({
     name: 'http-authenticators',
-    summary: 'how the secrets of --credentials are shown; there is one way',
+    summary: 'authentication scheme for --credentials; only one is supported',
     kind: BASIC,
     group: 'security',
   }),
   httpFrameworkAuthenticators: optionalFlag<'basic'>({
     name: 'http-framework-authenticators',
-    summary: 'the same for the scheduler API',
+    summary: 'authentication scheme for the scheduler API; only one is supported',
     kind: BASIC,
     group: 'security',
   }),
   authenticators: optionalFlag<'crammd5'>({
     name: 'authenticators',
-    summary: 'how old drivers show them; there is one way',
+    summary: 'authentication mechanism for v0 drivers; only one is supported',
     kind: kinds.oneOf(['crammd5']),
     group: 'security',
   }),

@@ -6,13 +6,13 @@ import { acls, authorizer } from './rule-kinds.js';
 export const AUTHORIZATION_FLAGS = {
   acls: optionalFlag<Acls>({
     name: 'acls',
-    summary: 'who may do what, besides levels of accounts (default: everybody everything)',
+    summary: 'access control lists, applied in addition to account levels (default: allow all)',
     kind: acls,
     group: 'security',
   }),
   authorizers: optionalFlag<'local'>({
     name: 'authorizers',
-    summary: 'what judges by --acls; there is one',
+    summary: 'authorizer that enforces --acls; only one is supported',
     kind: authorizer,
     group: 'security',
   }),

@@ -23,7 +23,7 @@ export const MASTER_FLAGS = {
   name: flag<string>(
     {
       name: 'name',
-      summary: 'name of this master among the masters of its cluster',
+      summary: 'unique name of this master in its cluster',
       kind: kinds.memberName,
       group: 'raft',
     },
@@ -31,26 +31,25 @@ export const MASTER_FLAGS = {
   ),
   peers: optionalFlag<readonly NamedAddress[]>({
     name: 'peers',
-    summary:
-      'the first masters of a new cluster, this one included, with their raft addresses; the same on each of them',
+    summary: 'initial masters of a new cluster and their Raft addresses, including this one; must match on all of them',
     kind: kinds.namedAddresses,
     group: 'raft',
   }),
   join: optionalFlag<string>({
     name: 'join',
-    summary: 'raft address of a master of the cluster that this one is to be added to',
+    summary: 'Raft address of a master in the cluster to join',
     kind: kinds.address,
     group: 'raft',
   }),
   joinHttp: optionalFlag<string>({
     name: 'join-http',
-    summary: 'address of the API of a master of that cluster, for --token (default: that of --join, port less 10)',
+    summary: 'API address of a master in the cluster to join, for --token (default: the --join address, port minus 10)',
     kind: kinds.address,
     group: 'raft',
   }),
   securityFile: optionalFlag<string>({
     name: 'security-file',
-    summary: 'authority of a new secured cluster, from "mesoctl security init" or "export" (default: one of its own)',
+    summary: 'CA for a new secured cluster, from "mesoctl security init" or "export" (default: generated)',
     kind: kinds.path,
     group: 'security',
   }),
@@ -68,14 +67,14 @@ export const MASTER_FLAGS = {
   }),
   raftAdvertiseIp: optionalFlag<string>({
     name: 'raft-advertise-ip',
-    summary: 'address that other masters use to reach it (default: --advertise-ip or --raft-ip)',
+    summary: 'address advertised to other masters (default: --advertise-ip or --raft-ip)',
     kind: kinds.ip,
     group: 'raft',
   }),
   raftReads: flag<'quorum' | 'lease'>(
     {
       name: 'raft-reads',
-      summary: 'how reads of the registry are made safe: ask a quorum, or trust clocks for the length of a lease',
+      summary: 'consistency mode of registry reads: confirm with a quorum, or rely on a clock-based lease',
       kind: kinds.oneOf(['quorum', 'lease']),
       group: 'raft',
     },
@@ -83,21 +82,21 @@ export const MASTER_FLAGS = {
   ),
   cluster: optionalFlag<string>({
     name: 'cluster',
-    summary: 'name of the cluster, for people',
+    summary: 'display name of the cluster',
     kind: kinds.text,
     group: 'cluster',
   }),
   ...ZOOKEEPER_FLAGS,
   whitelist: optionalFlag<string>({
     name: 'whitelist',
-    summary: 'file of agent hostnames, one per line, that are offered; read again every 5 s',
+    summary: 'file of agent hostnames to offer, one per line; reloaded every 5 s',
     kind: kinds.path,
     group: 'cluster',
   }),
   requireAgentDomain: flag<boolean>(
     {
       name: 'require-agent-domain',
-      summary: 'refuse agents without a fault domain',
+      summary: 'reject agents without a fault domain',
       kind: kinds.boolean,
       group: 'cluster',
     },
@@ -114,15 +113,14 @@ export const MASTER_FLAGS = {
   ),
   relayAgents: optionalFlag<boolean>({
     name: 'relay-agents',
-    summary:
-      'keep the connections of agents whoever leads, and carry them to the leader (default: in secured clusters)',
+    summary: 'keep agent connections across leader changes and relay them to the leader (default: in secured clusters)',
     kind: kinds.boolean,
     group: 'cluster',
   }),
   v0Drivers: flag<boolean>(
     {
       name: 'v0-drivers',
-      summary: 'accept frameworks on the old MesosSchedulerDriver',
+      summary: 'accept frameworks that use the v0 driver (MesosSchedulerDriver)',
       kind: kinds.boolean,
       group: 'cluster',
     },
@@ -131,7 +129,7 @@ export const MASTER_FLAGS = {
   requirePeerAddressIpMatch: flag<boolean>(
     {
       name: 'require-peer-address-ip-match',
-      summary: 'dial a driver only at the address that it comes from; turn it off for NAT',
+      summary: 'connect to a driver only at its source address; disable for NAT',
       kind: kinds.boolean,
       group: 'cluster',
     },
@@ -139,14 +137,14 @@ export const MASTER_FLAGS = {
   ),
   roles: optionalFlag<readonly string[]>({
     name: 'roles',
-    summary: 'the only roles that frameworks may use, besides * (default: any)',
+    summary: 'roles that frameworks may use in addition to * (default: any)',
     kind: kinds.list('ROLE,...', checkRoles),
     group: 'cluster',
   }),
   weights: flag<Readonly<Record<string, number>>>(
     {
       name: 'weights',
-      summary: 'weights of roles before anybody changes them by the API',
+      summary: 'initial role weights, used until changed through the API',
       kind: kinds.weights,
       group: 'cluster',
     },
@@ -155,7 +153,7 @@ export const MASTER_FLAGS = {
   allocationIntervalMs: flag<number>(
     {
       name: 'allocation-interval',
-      summary: 'time between allocations of what was declined',
+      summary: 'interval between allocations of declined resources',
       kind: kinds.duration({ min: 1 }),
       group: 'cluster',
     },
@@ -163,32 +161,32 @@ export const MASTER_FLAGS = {
   ),
   offerTimeoutMs: optionalFlag<number>({
     name: 'offer-timeout',
-    summary: 'take an offer back after this time (default: never)',
+    summary: 'rescind an offer after this time (default: never)',
     kind: kinds.duration({ min: 1 }),
     group: 'cluster',
   }),
   rescindHeldOffersAfterMs: optionalFlag<number>({
     name: 'rescind-held-offers-after',
-    summary: 'take offers back that are older than this while a framework without offers waits (default: never)',
+    summary: 'rescind offers older than this while a framework without offers is waiting (default: never)',
     kind: kinds.duration({ min: 1000 }),
     group: 'cluster',
   }),
   maxOfferFraction: optionalFlag<number>({
     name: 'max-offer-fraction',
-    summary: 'largest part of an agent that one offer holds of what is not reserved (default: all of it)',
+    summary: 'maximum fraction of an agent that one offer includes as unreserved resources (default: all)',
     kind: kinds.fraction({ min: 0.001, max: 1 }),
     group: 'cluster',
   }),
   maxOffersPerFramework: optionalFlag<number>({
     name: 'max-offers-per-framework',
-    summary: 'give a framework no further offer while it has this many outstanding (default: no bound)',
+    summary: 'maximum outstanding offers per framework (default: no limit)',
     kind: kinds.integer({ min: 1, max: 1_000_000 }),
     group: 'cluster',
   }),
   storeLimitBytes: flag<number>(
     {
       name: 'store-limit',
-      summary: 'most that frameworks may keep in the store of the masters, all together; that of the leader counts',
+      summary: "maximum total size of framework data in the store; the leader's setting applies",
       kind: kinds.size({ min: 1024 ** 2, max: 1024 ** 3 }),
       group: 'limits',
     },
@@ -197,7 +195,7 @@ export const MASTER_FLAGS = {
   offerConstraintsRe2MaxMem: flag<number>(
     {
       name: 'offer-constraints-re2-max-mem',
-      summary: 'longest regular expression of an offer constraint',
+      summary: 'maximum length of a regular expression in an offer constraint',
       kind: kinds.size({ min: 1, max: 1_048_576, bareBytes: 1 }),
       group: 'limits',
     },
@@ -206,7 +204,7 @@ export const MASTER_FLAGS = {
   offerConstraintsRe2MaxProgramSize: flag<number>(
     {
       name: 'offer-constraints-re2-max-program-size',
-      summary: 'largest regular expression of an offer constraint, in instructions',
+      summary: 'maximum size of a regular expression in an offer constraint, in instructions',
       kind: kinds.integer({ min: 1, max: 100_000 }),
       group: 'limits',
     },
@@ -215,7 +213,7 @@ export const MASTER_FLAGS = {
   minAllocatableResources: flag<string>(
     {
       name: 'min-allocatable-resources',
-      summary: 'the least an offer must hold, alternatives separated by |',
+      summary: 'minimum resources in an offer; separate alternatives with |',
       kind: kinds.textOf(
         'RESOURCES|...',
         'sets of resources separated by |, for example cpus:0.01|mem:32',
@@ -236,13 +234,18 @@ export const MASTER_FLAGS = {
     'drf',
   ),
   frameworkSorter: flag<'drf' | 'random'>(
-    { name: 'framework-sorter', summary: 'order of the frameworks of a role', kind: SORTERS, group: 'cluster' },
+    {
+      name: 'framework-sorter',
+      summary: 'order in which the frameworks of a role get offers',
+      kind: SORTERS,
+      group: 'cluster',
+    },
     'drf',
   ),
   fairSharingExcludedResourceNames: flag<readonly string[]>(
     {
       name: 'fair-sharing-excluded-resource-names',
-      summary: 'resources that do not count for fair shares',
+      summary: 'resources to exclude from fair sharing',
       kind: kinds.list('NAME,...', (names) => names.map(misspeltResource).find(isRejection)),
       group: 'cluster',
     },
@@ -251,7 +254,7 @@ export const MASTER_FLAGS = {
   filterGpuResources: flag<boolean>(
     {
       name: 'filter-gpu-resources',
-      summary: 'offer agents with GPUs only to frameworks that ask for GPUs',
+      summary: 'offer agents with GPUs only to frameworks that request GPUs',
       kind: kinds.boolean,
       group: 'cluster',
     },
@@ -260,7 +263,7 @@ export const MASTER_FLAGS = {
   agentPingTimeoutMs: flag<number>(
     {
       name: 'agent-ping-timeout',
-      summary: 'time that an agent has to answer a ping',
+      summary: 'time to wait for an agent to answer a ping',
       kind: kinds.duration({ min: 1000, max: 15 * MINUTE_MS }),
       group: 'limits',
       aliases: ['slave-ping-timeout'],
@@ -270,7 +273,7 @@ export const MASTER_FLAGS = {
   maxAgentPingTimeouts: flag<number>(
     {
       name: 'max-agent-ping-timeouts',
-      summary: 'unanswered pings in a row that make an agent unreachable',
+      summary: 'consecutive missed pings before an agent is marked unreachable',
       kind: kinds.integer({ min: 1, max: 1_000_000 }),
       group: 'limits',
       aliases: ['max-slave-ping-timeouts'],
@@ -280,7 +283,7 @@ export const MASTER_FLAGS = {
   agentReregisterTimeoutMs: flag<number>(
     {
       name: 'agent-reregister-timeout',
-      summary: 'time that agents have to come back after a new leader or a lost link',
+      summary: 'time for agents to reregister after a leader change or disconnection',
       kind: kinds.duration({ min: 1000 }),
       group: 'limits',
       aliases: ['slave-reregister-timeout'],
@@ -289,7 +292,7 @@ export const MASTER_FLAGS = {
   ),
   agentRemovalRateLimit: optionalFlag<kinds.Rate>({
     name: 'agent-removal-rate-limit',
-    summary: 'most agents that may become unreachable in a time (default: no limit)',
+    summary: 'maximum rate at which agents are marked unreachable (default: no limit)',
     kind: kinds.rate,
     group: 'limits',
     aliases: ['slave-removal-rate-limit'],
@@ -297,7 +300,7 @@ export const MASTER_FLAGS = {
   recoveryAgentRemovalLimitPercent: flag<number>(
     {
       name: 'recovery-agent-removal-limit',
-      summary: 'stop when more than this part of all agents does not come back after a new leader',
+      summary: 'stop if more than this share of agents fails to reregister after a leader change',
       kind: kinds.percent,
       group: 'limits',
       aliases: ['recovery-slave-removal-limit'],
@@ -307,7 +310,7 @@ export const MASTER_FLAGS = {
   allocatorAgentRecoveryFactor: flag<number>(
     {
       name: 'allocator-agent-recovery-factor',
-      summary: 'with quotas: part of all agents that must be back after a new leader before anything is offered',
+      summary: 'with quotas, the fraction of agents that must reregister after a leader change before offers resume',
       kind: kinds.fraction({ min: 0, max: 1 }),
       group: 'limits',
     },
@@ -316,7 +319,7 @@ export const MASTER_FLAGS = {
   allocatorRecoveryTimeoutMs: flag<number>(
     {
       name: 'allocator-recovery-timeout',
-      summary: 'with quotas: longest time that offers wait for agents after a new leader',
+      summary: 'with quotas, the maximum time that offers wait for agents after a leader change',
       kind: kinds.duration(),
       group: 'limits',
     },
@@ -325,7 +328,7 @@ export const MASTER_FLAGS = {
   registryGcIntervalMs: flag<number>(
     {
       name: 'registry-gc-interval',
-      summary: 'time between clean-ups of the registry',
+      summary: 'interval between registry garbage collections',
       kind: kinds.duration({ min: 1000 }),
       group: 'storage',
     },
@@ -334,7 +337,7 @@ export const MASTER_FLAGS = {
   registryMaxAgentAgeMs: flag<number>(
     {
       name: 'registry-max-agent-age',
-      summary: 'forget unreachable and gone agents after this time',
+      summary: 'remove unreachable and gone agents from the registry after this time',
       kind: kinds.duration({ min: 1000 }),
       group: 'storage',
     },
@@ -343,7 +346,7 @@ export const MASTER_FLAGS = {
   registryMaxAgentCount: flag<number>(
     {
       name: 'registry-max-agent-count',
-      summary: 'forget the oldest unreachable and gone agents beyond this many',
+      summary: 'maximum unreachable and gone agents in the registry; the oldest are removed first',
       kind: kinds.integer({ min: 0 }),
       group: 'storage',
     },
@@ -379,7 +382,7 @@ export const MASTER_FLAGS = {
   publishPerFrameworkMetrics: flag<boolean>(
     {
       name: 'publish-per-framework-metrics',
-      summary: 'have metrics of single frameworks, which are many where there are many frameworks',
+      summary: 'publish per-framework metrics; their number grows with the number of frameworks',
       kind: kinds.boolean,
       group: 'limits',
     },
@@ -388,7 +391,7 @@ export const MASTER_FLAGS = {
   maxOperatorEventStreamSubscribers: flag<number>(
     {
       name: 'max-operator-event-stream-subscribers',
-      summary: 'event streams of operators; one more cuts the oldest',
+      summary: 'maximum operator event streams; exceeding it closes the oldest',
       kind: kinds.integer({ min: 1, max: 1_000_000 }),
       group: 'limits',
     },

@@ -10,20 +10,20 @@ export const SERVICES_FLAGS = {
   services: optionalFlag<boolean>({
     name: 'services',
     summary:
-      'run apps and jobs: a scheduler with the API of Marathon, beside this master (default: unless it was upgraded from a version without them; --dns-port switches them on, too)',
+      'run the Marathon-compatible scheduler for apps and jobs with this master (default: on, unless upgraded from a version without services; --dns-port also enables it)',
     kind: kinds.boolean,
     group,
   }),
   servicesPort: optionalFlag<number>({
     name: 'services-port',
-    summary: 'port of their API (default: 8080, or any free one where that is taken or --port is 0)',
+    summary: 'port of the services API (default: 8080, or a free port if 8080 is in use or --port is 0)',
     kind: kinds.port,
     group,
   }),
   servicesMemoryBytes: flag<number>(
     {
       name: 'services-memory',
-      summary: 'most memory that their process has for what it knows',
+      summary: 'maximum memory for the state of the services process',
       kind: kinds.size({ min: 64 * 1024 ** 2 }),
       group,
     },
@@ -31,14 +31,14 @@ export const SERVICES_FLAGS = {
   ),
   servicesUser: optionalFlag<string>({
     name: 'services-user',
-    summary: 'user of apps and jobs that name none (default: nobody, or who starts a master without being root)',
+    summary: "user for apps and jobs that do not specify one (default: nobody, or the master's user if not root)",
     kind: kinds.text,
     group,
   }),
   taskLaunchTimeoutMs: flag<number>(
     {
       name: 'task-launch-timeout',
-      summary: 'time that a task of an app or job may take to start; download progress restarts it',
+      summary: 'startup timeout for tasks of apps and jobs; download progress resets it',
       kind: kinds.duration({ min: MIN_LAUNCH_TIMEOUT_MS }),
       group,
     },
@@ -47,7 +47,7 @@ export const SERVICES_FLAGS = {
   dnsPort: optionalFlag<number>({
     name: 'dns-port',
     summary:
-      'answer DNS for apps, jobs, masters and agents on this port, UDP and TCP, to anybody; implies --services (default: no DNS)',
+      'serve DNS for apps, jobs, masters and agents to any client on this UDP and TCP port; implies --services (default: no DNS)',
     kind: kinds.port,
     group,
   }),

@@ -27,8 +27,8 @@ export function sharedFlags(daemon: 'master' | 'agent', defaultPort: number) {
         name: 'ip',
         summary:
           daemon === 'master'
-            ? 'address to listen on; a cluster that others reach is secured unless --insecure says otherwise'
-            : 'address to listen on; any but loopback needs a secured cluster, or --insecure',
+            ? 'address to listen on; an externally reachable cluster is secured unless --insecure is set'
+            : 'address to listen on; a non-loopback address requires a secured cluster or --insecure',
         kind: kinds.ip,
         group: 'network',
         environment: ['LIBPROCESS_IP'],
@@ -37,14 +37,15 @@ export function sharedFlags(daemon: 'master' | 'agent', defaultPort: number) {
     ),
     ipWaitMs: optionalFlag<number>({
       name: 'ip-wait',
-      summary: 'how long to wait for the machine to get that address, as at boot; then it ends with 1, not 2',
+      summary:
+        'time to wait for the host to get the --ip address, such as at boot; on timeout, exit with 1 instead of 2',
       kind: kinds.duration(),
       group: 'network',
     }),
     port: flag<number>(
       {
         name: 'port',
-        summary: 'port to listen on; 0 takes any free one',
+        summary: 'port to listen on; 0 selects a free port',
         kind: kinds.port,
         group: 'network',
         environment: ['LIBPROCESS_PORT'],
@@ -54,7 +55,7 @@ export function sharedFlags(daemon: 'master' | 'agent', defaultPort: number) {
     insecure: flag<boolean>(
       {
         name: 'insecure',
-        summary: 'allow an address that others can reach, without authentication',
+        summary: 'allow listening on an externally reachable address without authentication',
         kind: kinds.boolean,
         group: 'security',
       },
@@ -62,14 +63,13 @@ export function sharedFlags(daemon: 'master' | 'agent', defaultPort: number) {
     ),
     security: optionalFlag<SecurityMode>({
       name: 'security',
-      summary:
-        'whether others must say who they are: off, required, or optional while a cluster changes from one to the other',
+      summary: 'authentication mode: off, required, or optional while migrating between the two',
       kind: kinds.oneOf(SECURITY_MODES),
       group: 'security',
     }),
     token: optionalFlag<string>({
       name: 'token',
-      summary: `join token: makes this ${daemon} a part of a secured cluster, once; later it does nothing`,
+      summary: `token for joining this ${daemon} to a secured cluster; ignored once joined`,
       kind: joinToken,
       group: 'security',
       environment: ['MESOCTL_JOIN_TOKEN'],
@@ -82,40 +82,40 @@ export function sharedFlags(daemon: 'master' | 'agent', defaultPort: number) {
     }),
     hostname: optionalFlag<string>({
       name: 'hostname',
-      summary: `name that this ${daemon} announces (default: its address)`,
+      summary: `hostname that this ${daemon} advertises (default: its address)`,
       kind: { ...kinds.text, doubt: doubtAboutHostname },
       group: 'network',
     }),
     allowedHosts: optionalFlag<readonly string[]>({
       name: 'allowed-hosts',
-      summary: 'other names that requests may be sent to, as that of a proxy in front',
+      summary: 'additional hostnames to accept in requests, such as that of a reverse proxy',
       kind: kinds.list('NAME,...', () => undefined),
       group: 'network',
     }),
     advertiseIp: optionalFlag<string>({
       name: 'advertise-ip',
-      summary: 'address that others use to reach it (default: --ip)',
+      summary: 'address advertised to clients and other nodes (default: --ip)',
       kind: kinds.ip,
       group: 'network',
       environment: ['LIBPROCESS_ADVERTISE_IP'],
     }),
     advertisePort: optionalFlag<number>({
       name: 'advertise-port',
-      summary: 'port that others use to reach it (default: --port)',
+      summary: 'port advertised to clients and other nodes (default: --port)',
       kind: kinds.advertisedPort,
       group: 'network',
       environment: ['LIBPROCESS_ADVERTISE_PORT'],
     }),
     readyFile: optionalFlag<string>({
       name: 'ready-file',
-      summary: 'write address and id as JSON to this file once it can be used',
+      summary: 'write the address and id as JSON to this file when ready',
       kind: kinds.path,
       group: 'storage',
     }),
     workDir: flag<string>(
       {
         name: 'work-dir',
-        summary: 'directory of everything that must survive a restart',
+        summary: 'directory for state that persists across restarts',
         kind: kinds.path,
         group: 'storage',
       },
@@ -131,7 +131,7 @@ export function sharedFlags(daemon: 'master' | 'agent', defaultPort: number) {
     logLevel: flag<LogLevel>(
       {
         name: 'logging-level',
-        summary: 'least severe messages that are logged',
+        summary: 'minimum severity of logged messages',
         kind: kinds.oneOf(LOG_LEVELS, { warning: 'warn' }),
         group: 'other',
         aliases: ['log-level'],
@@ -141,13 +141,13 @@ export function sharedFlags(daemon: 'master' | 'agent', defaultPort: number) {
     auditLog: optionalFlag<string>({
       name: 'audit-log',
       summary:
-        'file that says who changed, ran or was refused what, or "none" (default: audit.log in --work-dir of a secured cluster)',
+        'audit log file for changes, executions and denied requests, or "none" (default: audit.log in --work-dir of a secured cluster)',
       kind: kinds.path,
       group: 'security',
     }),
     externalLogFile: optionalFlag<string>({
       name: 'external-log-file',
-      summary: `file that something else writes the log of this ${daemon} to; clients read it as /${daemon === 'agent' ? 'slave' : daemon}/log`,
+      summary: `externally managed log file of this ${daemon}; served to clients as /${daemon === 'agent' ? 'slave' : daemon}/log`,
       kind: kinds.path,
       group: 'other',
     }),

@@ -17,41 +17,41 @@ function tls<T>(name: string, kind: FlagKind<T>, summary: string, olderNames: re
   });
 }
 
-const NOTHING = 'changes nothing: connections to other nodes are always verified';
-const TOO_OLD = 'taken if false: clients that know nothing newer than this are refused';
+const NOTHING = 'has no effect: connections to other nodes are always verified';
+const TOO_OLD = 'accepted if false; clients that support no newer protocol version are rejected';
 
 export const TLS_FLAGS = {
-  tlsEnabled: tls('enabled', kinds.boolean, 'speak HTTPS with --ssl-cert-file; secured clusters do anyway'),
+  tlsEnabled: tls('enabled', kinds.boolean, 'serve HTTPS with --ssl-cert-file; secured clusters always serve HTTPS'),
   tlsCertFile: tls(
     'cert-file',
     kinds.path,
-    'certificate that browsers and other tools are shown, in PEM, with those between it and its authority',
+    'PEM certificate, including intermediates, to present to browsers and other tools',
   ),
-  tlsKeyFile: tls('key-file', kinds.path, 'key of --ssl-cert-file, in PEM'),
+  tlsKeyFile: tls('key-file', kinds.path, 'PEM private key for --ssl-cert-file'),
   tlsCaFile: tls(
     'ca-file',
     kinds.path,
-    'authorities that sign certificates of clients, and of masters without a secured cluster, in PEM',
+    'PEM CA certificates for verifying clients, and masters outside a secured cluster',
   ),
-  tlsCaDir: tls('ca-dir', kinds.path, 'directory of such files'),
-  tlsSupportsDowngrade: tls('support-downgrade', kinds.boolean, 'take requests in clear at the same port as well'),
+  tlsCaDir: tls('ca-dir', kinds.path, 'directory of PEM CA certificates'),
+  tlsSupportsDowngrade: tls('support-downgrade', kinds.boolean, 'also accept plaintext requests on the same port'),
   tlsRequiresClientCert: tls(
     'require-client-cert',
     kinds.boolean,
-    'refuse every client, browsers included, that shows no certificate',
+    'require a certificate from every client, including browsers',
     ['require-cert'],
   ),
-  tlsCiphers: tls('ciphers', kinds.text, 'ciphers as OpenSSL names them, with colons between them'),
-  tlsCurves: tls('ecdh-curves', kinds.text, 'curves in order of preference, with colons between them, or auto'),
+  tlsCiphers: tls('ciphers', kinds.text, 'colon-separated OpenSSL cipher names'),
+  tlsCurves: tls('ecdh-curves', kinds.text, 'colon-separated curves in order of preference, or auto'),
   tlsEnablesSslV3: tls('enable-ssl-v3', kinds.boolean, TOO_OLD),
   tlsEnablesV10: tls('enable-tls-v1-0', kinds.boolean, TOO_OLD),
   tlsEnablesV11: tls('enable-tls-v1-1', kinds.boolean, TOO_OLD),
-  tlsEnablesV12: tls('enable-tls-v1-2', kinds.boolean, 'whether clients may speak TLS 1.2 (default: true)'),
-  tlsEnablesV13: tls('enable-tls-v1-3', kinds.boolean, 'whether clients may speak TLS 1.3 (default: true)'),
+  tlsEnablesV12: tls('enable-tls-v1-2', kinds.boolean, 'allow clients to use TLS 1.2 (default: true)'),
+  tlsEnablesV13: tls('enable-tls-v1-3', kinds.boolean, 'allow clients to use TLS 1.3 (default: true)'),
   tlsVerifiesServerCert: tls(
     'verify-server-cert',
     kinds.boolean,
-    'old drivers that are dialled need a certificate of --ssl-ca-file; other nodes are always verified',
+    'verify outgoing connections to v0 drivers against --ssl-ca-file; other nodes are always verified',
     ['verify-cert'],
   ),
   tlsVerificationDepth: tls('verification-depth', kinds.integer({ min: 0 }), NOTHING),

@@ -58,14 +58,14 @@ const url: FlagKind<ZooKeeperUrl> = {
 export const ZOOKEEPER_FLAGS = {
   zk: optionalFlag<ZooKeeperUrl>({
     name: 'zk',
-    summary: `announce the leader in ZooKeeper, for frameworks and tools that look there: ${FORM}`,
+    summary: `publish the leader in ZooKeeper for discovery by frameworks and tools: ${FORM}`,
     kind: url,
     group: 'cluster',
   }),
   zkSessionTimeoutMs: flag<number>(
     {
       name: 'zk-session-timeout',
-      summary: 'how long ZooKeeper keeps the nodes of a leader that it does not hear of',
+      summary: 'ZooKeeper session timeout, after which the znodes of an unresponsive leader expire',
       kind: kinds.duration({ min: 1_000, max: 3_600_000 }),
       group: 'cluster',
     },

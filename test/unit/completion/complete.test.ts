@@ -87,7 +87,7 @@ describe('complete', () => {
       { value: 'master', description: '' },
       { value: 'task', description: 'what runs on agents' },
       { value: 'why', description: 'say why something gets no offers' },
-      { value: 'help', description: 'explain a command or a topic' },
+      { value: 'help', description: 'show help for a command or topic' },
     ]);
     expect(at('task l').candidates).toEqual([
       { value: 'launch', description: 'run a command as a task of the cluster' },
