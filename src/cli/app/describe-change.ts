@@ -36,7 +36,16 @@ export function describeChange(report: AppReport | undefined, after: AppSpec): D
   const wanted = withPortsOf(before, after);
   const words = differenceText(before, wanted);
   if (words === '') return describeUnchanged(report);
-  return { text: `${words}. ${needsNewTasks(before, wanted) ? restartText(report, wanted) : ''}`.trim(), isAny: true };
+  const restart = needsNewTasks(before, wanted) ? restartText(report, wanted) : '';
+  return { text: [`${words}.`, restart, ownershipWarning(before, wanted)].filter(Boolean).join(' '), isAny: true };
+}
+
+/** The host user determines how the IDs in a container map to the owners of files on the agent. */
+function ownershipWarning(before: AppSpec, after: AppSpec): string {
+  const hasVolumes = (before.container?.volumes ?? []).length > 0;
+  return hasVolumes && after.hostUser !== undefined && after.hostUser !== before.hostUser
+    ? 'Warning: files in its volumes keep their owners, so the new host user may be denied access. If so, chown them on the agent or roll back.'
+    : '';
 }
 
 export function keepsTasks(before: AppSpec, after: AppSpec): boolean {
@@ -63,6 +72,7 @@ export function differenceText(before: AppSpec, after: AppSpec): string {
 
 /** Moves the image to a top-level key for comparison, because it is the most common change. */
 function withImageApart({
+  accountDefaults: _defaults,
   container,
   listsHostPortsOnly: _,
   pod,
@@ -70,7 +80,12 @@ function withImageApart({
 }: AppSpec): Readonly<Record<string, unknown>> {
   if (pod !== undefined) return keysOfPod(spec, pod);
   const docker = container?.docker && { ...container.docker, image: undefined };
-  return { image: container?.docker?.image, ...spec, container: container && { ...container, docker } };
+  return {
+    image: container?.docker?.image,
+    ...spec,
+    imageSemantics: spec.imageSemantics ?? 'mesos',
+    container: container && { ...container, docker },
+  };
 }
 
 /** Returns a pod's fields for comparison, without those derived from its containers. Container order is significant. */

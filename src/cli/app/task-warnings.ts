@@ -1,4 +1,5 @@
 /** Warns of the ways in which the tasks of an app lose data although the app is ready. Pure. */
+import { posix } from 'node:path';
 import { formatCounted } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { AppReport } from '../../services/http/reports.js';
@@ -16,7 +17,7 @@ interface TaskWarning {
 
 /** Considers the tasks that were stopped from `since` (Unix ms) on. Without it, the last stop of each instance counts. */
 export function taskWarningsOf(report: AppReport, since?: number): readonly TaskWarning[] {
-  return [forcedKillWarning(report, since), volumeWarning(report)].filter((warning) => warning !== undefined);
+  return [forcedKillWarning(report, since), ...volumeWarnings(report)].filter((warning) => warning !== undefined);
 }
 
 export function warningText({ message, remedy }: TaskWarning): string {
@@ -44,9 +45,31 @@ function forcedKillWarning(
   };
 }
 
-function volumeWarning({ instances = [] }: AppReport): TaskWarning | undefined {
+function volumeWarnings({ instances = [], spec }: AppReport): readonly (TaskWarning | undefined)[] {
   const live = instances.filter(({ phase }) => phase !== 'stopping');
   const paths = [...new Set(live.flatMap(({ place }) => place?.unbackedVolumes ?? []))].map((path) => sanitize(path));
+  const mounts = (spec.container?.volumes ?? [])
+    .filter((volume) => 'mode' in volume && volume.mode === 'RW')
+    .map(({ containerPath }) => sanitize(posix.normalize(containerPath)));
+  const mountsIn = (path: string) => mounts.filter((mount) => mount.startsWith(`${path}/`));
+  return [
+    missingVolumeWarning(paths.filter((path) => mountsIn(path).length === 0)),
+    ...paths.map((path) => partialVolumeWarning(path, mountsIn(path))),
+  ];
+}
+
+/** A volume inside a VOLUME is enough only if the program writes there, which the image does not declare. */
+function partialVolumeWarning(path: string, mounts: readonly string[]): TaskWarning | undefined {
+  if (mounts.length === 0) return undefined;
+  return {
+    code: 'unbacked-volume',
+    message: `In the image's VOLUME ${path}, only files under ${mounts.join(', ')} survive a restart.`,
+    remedy: `That is enough if the program keeps its data there. Otherwise, mount the volume at ${path}.`,
+    commands: [],
+  };
+}
+
+function missingVolumeWarning(paths: readonly string[]): TaskWarning | undefined {
   const [first] = paths;
   if (first === undefined) return undefined;
   return {

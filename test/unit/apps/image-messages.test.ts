@@ -1,0 +1,38 @@
+/** What the app commands print about images. */
+import { expect, test } from 'vitest';
+import { describeChange, differenceText } from '../../../src/cli/app/describe-change.js';
+import { taskWarningsOf } from '../../../src/cli/app/task-warnings.js';
+import type { AppReport } from '../../../src/services/http/reports.js';
+import { reportOf, specOf } from './fixtures.js';
+
+const container = { type: 'DOCKER', docker: { image: 'db' } };
+const withVolumeAt = (containerPath: string) => ({
+  container: {
+    ...container,
+    volumes: [
+      { containerPath: 'pg', mode: 'RW', persistent: { size: 64 } },
+      { containerPath, hostPath: 'pg', mode: 'RW' },
+    ],
+  },
+});
+
+test.each([
+  ['/pg/data', "In the image's VOLUME /pg, only files under /pg/data survive a restart."],
+  ['/pg2', "The image's VOLUME /pg has no persistent volume, so its data is lost at every restart."],
+])('the VOLUME warning says what a volume at %s keeps', (path, message) => {
+  const instances = [{ place: { unbackedVolumes: ['/pg'] } }] as unknown as NonNullable<AppReport['instances']>;
+  expect(taskWarningsOf(reportOf(withVolumeAt(path), { instances }))).toMatchObject([{ message }]);
+});
+
+test('a change names Mesos semantics and omits the recorded account defaults', () => {
+  const before = { ...specOf({ container }), accountDefaults: { user: 'ann' } };
+  expect(differenceText(before, specOf({ container, imageSemantics: 'mesos' }))).toBe('imageSemantics docker -> mesos');
+});
+
+test('a change of the host user warns of file ownership only if the app has a volume', () => {
+  const text = (json: object, hostUser: string) =>
+    describeChange(reportOf({ ...json, hostUser: 'ann' }), specOf({ ...json, hostUser, mem: 99 })).text;
+  expect(text(withVolumeAt('/pg'), 'bob')).toContain('keep their owners');
+  expect(text(withVolumeAt('/pg'), 'ann')).not.toContain('keep their owners');
+  expect(text({ container }, 'bob')).not.toContain('keep their owners');
+});
