@@ -5,23 +5,24 @@ import { Args } from '../cli/oclif.js';
 
 /** Prints the script that makes a shell complete mesoctl. */
 export default class Completion extends BaseCommand {
-  static override summary = 'Print the completion script of a shell: commands, flags, and what runs in the cluster.';
+  static override summary = 'Print a shell completion script: commands, flags and cluster objects.';
   static override description = [
-    'Names of tasks, agents, frameworks, offers and roles come from the master of --master or MESOCTL_MASTER; when it',
-    'does not answer at once, there are none. For one shell, source the script; for all to come, put it where they look.',
+    'Task, agent, framework, offer and role names come from the master set by --master or MESOCTL_MASTER, and are',
+    'omitted if it does not respond promptly. Source the script for the current shell, or install it in the',
+    'completion directory for future shells.',
   ].join('\n');
   static override examples = [
     'source <(mesoctl completion bash)                                        bash, or in ~/.bashrc',
     'mesoctl completion bash > ~/.local/share/bash-completion/completions/mesoctl',
     'source <(mesoctl completion zsh)                                         zsh, or in ~/.zshrc',
-    'mesoctl completion zsh > /usr/local/share/zsh/site-functions/_mesoctl    zsh, for everybody',
+    'mesoctl completion zsh > /usr/local/share/zsh/site-functions/_mesoctl    zsh, for all users',
     'mesoctl completion fish > ~/.config/fish/completions/mesoctl.fish        fish',
   ];
   static override helpExtras = {
-    files: { '~/.cache/mesoctl/completion': 'names of the last five seconds (XDG_CACHE_HOME counts)' },
+    files: { '~/.cache/mesoctl/completion': 'names, cached for five seconds (respects XDG_CACHE_HOME)' },
   };
   static override args = {
-    shell: Args.string({ description: `for which shell: ${SHELLS.join(', ')}`, required: true, options: [...SHELLS] }),
+    shell: Args.string({ description: `target shell: ${SHELLS.join(', ')}`, required: true, options: [...SHELLS] }),
   };
 
   async run(): Promise<void> {

@@ -3,7 +3,7 @@ import { Flags } from '../cli/oclif.js';
 
 /** Checks which agent features this machine supports. */
 export default class Doctor extends BaseCommand {
-  static override summary = 'Say what this machine offers for each isolator, and what to do about what is missing.';
+  static override summary = "Check this machine's support for each isolator, and suggest fixes.";
   static override examples = [
     'mesoctl doctor',
     'mesoctl doctor --docker-socket /var/run/docker.sock',
@@ -11,14 +11,14 @@ export default class Doctor extends BaseCommand {
   ];
   static override helpExtras = {
     next: 'mesoctl agent join 127.0.0.1:5050',
-    exits: '0 also where something is missing · 1 no task can be run here',
+    exits: '0 even if features are missing · 1 no task can be run here',
   };
   static override flags = {
     'docker-socket': Flags.string({
-      summary: 'ask the Docker engine that listens there as well, as an agent with --containerizers=docker would',
+      summary: 'also check the Docker daemon at this socket, as an agent with --containerizers=docker would',
       helpValue: 'PATH',
     }),
-    json: Flags.boolean({ summary: 'JSON for programs, errors included', helpGroup: 'GLOBAL' }),
+    json: Flags.boolean({ summary: 'print output and errors as JSON', helpGroup: 'GLOBAL' }),
   };
 
   async run(): Promise<void> {

@@ -5,12 +5,12 @@ import { Flags } from '../cli/oclif.js';
 
 /** Load-tests real masters with emulated agents and frameworks. */
 export default class Emulate extends BaseCommand {
-  static override summary = 'Try a cluster of any size on this machine: real masters, emulated agents and frameworks.';
+  static override summary = 'Test a cluster of any size locally: real masters, emulated agents and frameworks.';
   static override usage = '[flags] [-- FLAGS OF MASTER START]';
   static override description = [
-    'Starts masters in a temporary directory. Emulated agents join them by the real link, and frameworks keep them full of tasks by the v1 API;',
-    'no task is a process. Prints how fast tasks start, what that costs the masters, and how long the loss of a leader takes. docs/scale.md',
-    'tells how to read it.',
+    'Starts masters in a temporary directory. Emulated agents join over the real protocol, and frameworks fill them',
+    'with tasks through the v1 API; tasks start no processes. Reports the task launch rate, master resource usage',
+    'and leader failover time. See docs/scale.md to interpret the results.',
   ].join('\n');
   static override examples = [
     'mesoctl emulate --agents 10000',
@@ -24,13 +24,13 @@ export default class Emulate extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl simulate · mesoctl top',
     exits:
-      '1 tasks were lost or ran twice, or a size of --ladder failed · 5 no master · 6 the cluster has agents, or refuses these or their tasks',
+      '1 tasks were lost or ran twice, or a size of --ladder failed · 5 no master · 6 the cluster has agents, or rejects the emulated agents or their tasks',
   };
   static override strict = false;
   static override flags = {
     ...emulateFlags,
-    json: Flags.boolean({ summary: 'JSON for programs, errors included', helpGroup: 'GLOBAL' }),
-    quiet: Flags.boolean({ char: 'q', summary: 'no talk on stderr, errors only', helpGroup: 'GLOBAL' }),
+    json: Flags.boolean({ summary: 'print output and errors as JSON', helpGroup: 'GLOBAL' }),
+    quiet: Flags.boolean({ char: 'q', summary: 'print only errors to stderr', helpGroup: 'GLOBAL' }),
     ...globalFlags,
   };
 

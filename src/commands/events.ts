@@ -4,10 +4,11 @@ import { Flags } from '../cli/oclif.js';
 
 /** Streams cluster events. */
 export default class Events extends BaseCommand {
-  static override summary = 'Follow what happens in the cluster: agents, frameworks, tasks, offers, roles.';
+  static override summary = 'Stream cluster events: agents, frameworks, tasks, offers and roles.';
   static override description = [
-    'From now on; nothing is replayed. Offers and other details are told when their kind is named. With -o json one',
-    'event of the extension API a line, as docs/extension-api.md has them: each tells a thing whole, as it is now.',
+    'Past events are not replayed. Offers and other detailed events appear only when selected with --kind. With -o',
+    "json, prints one extension API event per line, each with the object's full current state; see",
+    'docs/extension-api.md.',
   ].join('\n');
   static override examples = [
     'mesoctl events',
@@ -25,15 +26,21 @@ export default class Events extends BaseCommand {
       options: ['agent', 'framework', 'task', 'offer', 'role', 'master'] as const,
       multiple: true,
       delimiter: ',',
-      summary: 'only of these',
+      summary: 'show only these kinds of events',
       helpValue: 'KIND,...',
     })(),
-    filter: Flags.string({ summary: 'only with these words; !word: without', helpValue: 'TEXT' }),
-    limit: Flags.integer({ char: 'l', summary: 'end after that many; 0: never', helpValue: 'N', min: 0, default: 0 }),
+    filter: Flags.string({ summary: 'show only events containing these words; !word excludes', helpValue: 'TEXT' }),
+    limit: Flags.integer({
+      char: 'l',
+      summary: 'exit after this many events; 0 for no limit',
+      helpValue: 'N',
+      min: 0,
+      default: 0,
+    }),
     output: Flags.option({
       char: 'o',
       options: ['table', 'wide', 'json'] as const,
-      summary: 'form of the lines (default table); --json is -o json',
+      summary: 'output format (default table); --json is -o json',
     })(),
   };
 

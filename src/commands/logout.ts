@@ -3,11 +3,11 @@ import { queryFlags } from '../cli/client-flags.js';
 
 /** Revokes and deletes the token of a login. */
 export default class Logout extends BaseCommand {
-  static override summary = 'Log out of a cluster: the token that a login left here counts no more.';
+  static override summary = 'Log out of a cluster and invalidate the saved login token.';
   static override examples = ['mesoctl logout', 'mesoctl logout -c prod'];
   static override helpExtras = {
     next: 'mesoctl login · mesoctl context remove CONTEXT',
-    exits: '3 nobody is logged in there',
+    exits: '3 not logged in',
   };
   static override baseFlags = queryFlags;
 

@@ -4,11 +4,10 @@ import { Flags } from '../cli/oclif.js';
 
 /** Proxies a secured cluster for clients without TLS support. */
 export default class ProxyCommand extends BaseCommand {
-  static override summary =
-    'Lend your login to clients that know neither TLS nor tokens, by a plain port of this machine.';
+  static override summary = 'Run a local plaintext proxy that uses your login, for clients without TLS or tokens.';
   static override description = [
-    'Each connection leads to the master that leads now. Whoever can connect to the port has your rights: make a token for the purpose,',
-    'as of a user of level framework.',
+    'Forwards each connection to the current leader. Any client that can reach the port has your permissions, so',
+    'use a dedicated token, such as one for a framework-level user.',
   ].join('\n');
   static override examples = [
     'mesoctl proxy                                          then: MESOS_MASTER=127.0.0.1:5050 my-framework',
@@ -17,12 +16,12 @@ export default class ProxyCommand extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl whoami · mesoctl user create NAME --level framework',
     exits:
-      '1 the port is in use · 2 others could reach the address · 4 you have to log in first · 5 no master · 130 Ctrl-C',
+      '1 the port is in use · 2 the address is reachable from other machines · 4 login required · 5 no master · 130 Ctrl-C',
   };
   static override baseFlags = queryFlags;
   static override flags = {
-    listen: Flags.string({ summary: 'where clients connect', helpValue: 'IP:PORT', default: '127.0.0.1:5050' }),
-    insecure: Flags.boolean({ summary: 'also where others of the network can connect', default: false }),
+    listen: Flags.string({ summary: 'address to listen on', helpValue: 'IP:PORT', default: '127.0.0.1:5050' }),
+    insecure: Flags.boolean({ summary: 'allow listening on an address that other machines can reach', default: false }),
   };
 
   async run(): Promise<void> {

@@ -3,70 +3,72 @@ import { Args, Flags } from '../cli/oclif.js';
 
 /** Simulates resource allocation for a scenario in virtual time. */
 export default class Simulate extends BaseCommand {
-  static override summary =
-    "Simulate who would get what: the real allocator, an invented cluster's work, virtual time.";
+  static override summary = 'Simulate allocation with the real allocator, a synthetic workload and virtual time.';
   static override description = [
-    'Takes a scenario (a file, or agents and frameworks as flags say) and prints how full the cluster is, who has how much',
-    'against ideal fair sharing, and how long tasks wait. A seed gives the same result every time. docs/simulate.md tells',
-    'what a scenario may say.',
+    'Reads a scenario from a file or flags, and reports cluster utilization, actual versus ideal fair shares, and',
+    'task wait times. The same seed always gives the same result. See docs/simulate.md for the scenario format.',
   ].join('\n');
   static override examples = [
     'mesoctl simulate --agents 200 --frameworks 8 --load 90',
     'mesoctl simulate cluster.yaml --seed 7 --duration 2h',
-    'mesoctl simulate cluster.yaml --set policies.role_sorter=random     what if',
+    'mesoctl simulate cluster.yaml --set policies.role_sorter=random     try another policy',
     'mesoctl simulate cluster.yaml --master m1:5050     with the agents, weights and quota of that cluster',
     'mesoctl simulate cluster.yaml --json | jq .waiting_seconds.p99',
   ];
   static override helpExtras = {
     next: 'mesoctl role list · mesoctl top',
-    exits: '2 the scenario is wrong · 3 no such file · 5 no master · 6 the cluster has no agent',
+    exits: '2 invalid scenario · 3 no such file · 5 no master · 6 the cluster has no agent',
   };
   static override args = {
-    file: Args.string({ description: 'the scenario, YAML or JSON; -: stdin; default: made of the flags' }),
+    file: Args.string({ description: 'YAML or JSON scenario; - reads stdin (default: built from flags)' }),
   };
   static override flags = {
-    seed: Flags.integer({ summary: 'of everything random', helpValue: 'N', min: 0, max: 0xffffffff }),
-    duration: Flags.string({ summary: 'virtual time (1h)', helpValue: 'DURATION' }),
+    seed: Flags.integer({ summary: 'random seed', helpValue: 'N', min: 0, max: 0xffffffff }),
+    duration: Flags.string({ summary: 'simulated duration (1h)', helpValue: 'DURATION' }),
     set: Flags.string({
-      summary: 'change a field of the scenario, * for all of a list; may be repeated',
+      summary: 'override a scenario field; * matches all list items; repeatable',
       helpValue: 'PATH=VALUE',
       multiple: true,
     }),
-    master: Flags.string({ summary: 'take agents, weights and quota from this cluster', helpValue: 'HOST:PORT,...' }),
-    context: Flags.string({ char: 'c', summary: 'the same, by its context', helpValue: 'CONTEXT' }),
-    timeout: Flags.string({ summary: 'how long to wait for that', helpValue: 'DURATION', default: '30secs' }),
-    csv: Flags.string({ summary: 'also write the series to that file', helpValue: 'FILE' }),
-    agents: Flags.integer({ summary: 'how many (100)', helpValue: 'N', min: 1, helpGroup: 'WITHOUT A FILE' }),
+    master: Flags.string({ summary: 'copy agents, weights and quotas from this cluster', helpValue: 'HOST:PORT,...' }),
+    context: Flags.string({ char: 'c', summary: 'like --master, but by context name', helpValue: 'CONTEXT' }),
+    timeout: Flags.string({
+      summary: 'how long to wait for the cluster to respond',
+      helpValue: 'DURATION',
+      default: '30secs',
+    }),
+    csv: Flags.string({ summary: 'also write the time series to this file', helpValue: 'FILE' }),
+    agents: Flags.integer({ summary: 'number of agents (100)', helpValue: 'N', min: 1, helpGroup: 'WITHOUT A FILE' }),
     'agent-resources': Flags.string({
-      summary: 'of each (cpus:8;mem:32768)',
+      summary: 'resources per agent (cpus:8;mem:32768)',
       helpValue: 'RESOURCES',
       helpGroup: 'WITHOUT A FILE',
     }),
     frameworks: Flags.integer({
-      summary: 'how many, each with a role of its own (4)',
+      summary: 'number of frameworks, each with its own role (4)',
       helpValue: 'N',
       min: 1,
       helpGroup: 'WITHOUT A FILE',
     }),
     'task-resources': Flags.string({
-      summary: 'of each task (cpus:1;mem:2048)',
+      summary: 'resources per task (cpus:1;mem:2048)',
       helpValue: 'RESOURCES',
       helpGroup: 'WITHOUT A FILE',
     }),
     'task-length': Flags.string({
-      summary: 'mean, exponential (10mins)',
+      summary: 'mean task duration, exponentially distributed (10mins)',
       helpValue: 'DURATION',
       helpGroup: 'WITHOUT A FILE',
     }),
     load: Flags.integer({
-      summary: 'work that comes, as part of what the cluster can do; default: there is always more',
+      summary: 'offered load as a fraction of cluster capacity (default: unlimited)',
       helpValue: 'PERCENT',
       min: 1,
       max: 1000,
       helpGroup: 'WITHOUT A FILE',
     }),
-    json: Flags.boolean({ summary: 'JSON for programs, errors included', helpGroup: 'GLOBAL' }),
-    quiet: Flags.boolean({ char: 'q', summary: 'no talk on stderr, errors only', helpGroup: 'GLOBAL' }),
+    json: Flags.boolean({ summary: 'print output and errors as JSON', helpGroup: 'GLOBAL' }),
+    quiet: Flags.boolean({ char: 'q', summary: 'print only errors to stderr', helpGroup: 'GLOBAL' }),
     ...globalFlags,
   };
 

@@ -6,37 +6,40 @@ import { SCREEN_NAMES } from '../cli/top/settings.js';
 
 /** Shows a live terminal dashboard of the cluster. */
 export default class Top extends BaseCommand {
-  static override summary = 'Show the whole cluster on one screen, live; act on what is wrong.';
+  static override summary = 'Monitor and manage the cluster in a live terminal dashboard.';
   static override description = [
-    'Keys: 1 to 8 screens, Enter open, / filter, s sort, l log, w why, e shell in a task, x kill (asks), a actions of an app',
-    'or job (ask), ? help, q quit. A lost connection is shown and mended; the picture stays. Without a terminal on stdin and',
-    'stdout, and where CI is set, it prints one plain snapshot, as with --once.',
+    'Keys: 1 to 8 screens, Enter open, / filter, s sort, l log, w why, e shell in a task, x kill, a app or job',
+    'actions, ? help, q quit. Kills and actions require confirmation. If the connection drops, top reports it and',
+    'keeps the last data while reconnecting. If stdin or stdout is not a terminal, or CI is set, prints one plain',
+    'snapshot, like --once.',
   ].join('\n');
   static override examples = [
-    'mesoctl top                            all of it, live',
-    'mesoctl top --screen tasks             begin with the tasks',
+    'mesoctl top                            open the live dashboard',
+    'mesoctl top --screen tasks             start on the tasks screen',
     'mesoctl top --once                     one plain snapshot and exit',
     'mesoctl top --once | grep problem      the same, for a script',
     'mesoctl top --plain                    in sentences, for a screen reader',
     'mesoctl top --theme light              full colours on a light terminal',
-    'mesoctl top --ascii                    bars of # = . where UTF-8 looks wrong',
-    'mesoctl top --master m1:5050,m2:5050   of another cluster',
+    'mesoctl top --ascii                    draw bars with # = . instead of UTF-8',
+    'mesoctl top --master m1:5050,m2:5050   monitor another cluster',
   ];
   static override helpExtras = {
     next: 'mesoctl task list · mesoctl agent list · mesoctl role list',
-    exits: '5 no master reachable (--once) · 7 no complete answer in time (--once) · 130 Ctrl-C',
+    exits: '5 no master reachable (--once) · 7 no complete response in time (--once) · 130 Ctrl-C',
   };
   static override baseFlags = { ...globalFlags, ...clusterFlags };
   static override flags = {
     once: Flags.boolean({ summary: 'print one plain snapshot and exit', exclusive: ['plain'] }),
-    plain: Flags.boolean({ summary: 'sentences instead of a screen (MESOCTL_ACCESSIBLE=1, INK_SCREEN_READER=true)' }),
-    screen: Flags.option({ summary: 'begin with this screen', options: SCREEN_NAMES, default: 'overview' as const })(),
+    plain: Flags.boolean({
+      summary: 'print sentences for screen readers (MESOCTL_ACCESSIBLE=1, INK_SCREEN_READER=true)',
+    }),
+    screen: Flags.option({ summary: 'initial screen', options: SCREEN_NAMES, default: 'overview' as const })(),
     theme: Flags.option({
       summary: "colours: the terminal's own 16, or true colours for a dark or light background",
       options: ['auto', 'dark', 'light', '16'] as const,
       default: 'auto' as const,
     })(),
-    ascii: Flags.boolean({ summary: 'no characters beyond ASCII (default: as the locale says)' }),
+    ascii: Flags.boolean({ summary: 'use only ASCII characters (default: based on the locale)' }),
   };
 
   async run(): Promise<void> {

@@ -3,11 +3,14 @@ import { queryFlags, showFlags } from '../cli/client-flags.js';
 
 /** Prints the URL of the web UI. */
 export default class Ui extends BaseCommand {
-  static override summary = 'Print an address of the web UI; in a secured cluster it signs a browser in as you, once.';
-  static override examples = ['mesoctl ui', 'xdg-open "$(mesoctl ui)"                             open it at once'];
+  static override summary = 'Print the web UI URL; in a secured cluster it is a one-time login link.';
+  static override examples = [
+    'mesoctl ui',
+    'xdg-open "$(mesoctl ui)"                             open it in a browser',
+  ];
   static override helpExtras = {
     next: 'mesoctl top          the same in a terminal',
-    exits: '4 you have to log in first · 5 no master · 7 no answer within --timeout',
+    exits: '4 login required · 5 no master · 7 no response within --timeout',
   };
   static override baseFlags = queryFlags;
   static override flags = { output: showFlags.output };

@@ -3,11 +3,11 @@ import { queryFlags, showFlags } from '../cli/client-flags.js';
 
 /** Shows the authenticated user and its permissions. */
 export default class Whoami extends BaseCommand {
-  static override summary = 'Show who you are to the cluster, what you may there, and until when.';
+  static override summary = 'Show your identity, permissions and credential expiry.';
   static override examples = ['mesoctl whoami', 'mesoctl whoami -c prod --json'];
   static override helpExtras = {
     next: 'mesoctl login · mesoctl token list',
-    exits: '4 the token counts no more · 5 no master',
+    exits: '4 the token is expired or revoked · 5 no master',
   };
   static override baseFlags = queryFlags;
   static override flags = showFlags;

@@ -5,48 +5,48 @@ import { servicesFlags } from '../cli/services/services-flags.js';
 
 /** Explains why a workload is not placed or has terminated, and suggests a first step. */
 export default class Why extends BaseCommand {
-  static override summary = 'Say why something gets no offers or has ended, and what to do first.';
+  static override summary = 'Explain why a workload gets no offers or has terminated, and suggest a fix.';
   static override description = [
-    'Without a kind, say why a task of that size would not start: each agent counts under the first thing in its way.',
-    'The codes are those of docs/extension-api.md.',
+    'Without KIND, explains why a task of the given size would not start, grouping agents by their first blocking',
+    'reason. See docs/extension-api.md for the reason codes.',
   ].join('\n');
   static override examples = [
-    'mesoctl why --cpus 4 --mem 8G --role eng         would such a task start, and if not, why',
-    'mesoctl why app web                              what keeps it from running as it should',
-    'mesoctl why task web.7f3a                        where it is, or how it ended',
+    'mesoctl why --cpus 4 --mem 8G --role eng         check whether such a task would start',
+    'mesoctl why app web                              diagnose an app',
+    'mesoctl why task web.7f3a                        its current state, or why it terminated',
     'mesoctl why framework shop --agents              why it gets no offers, agent by agent',
     "mesoctl why agent node-17 --json | jq '.reasons[0].code'",
   ];
   static override usage = 'app|job|task|framework|role|agent ID | --cpus N --mem MB ... [flags]';
   static override helpExtras = {
     next: 'mesoctl agent list · mesoctl role list · mesoctl framework show FRAMEWORK',
-    exits: '0 answered, whatever the answer is · 3 no such thing, or several · 5 no master',
+    exits: '0 explanation printed · 3 no such object, or ambiguous · 5 no master',
   };
   static override baseFlags = servicesFlags;
   static override args = {
     kind: Args.string({
-      description: 'what is asked about',
+      description: 'kind of object to explain',
       options: ['app', 'job', 'task', 'framework', 'role', 'agent'],
     }),
-    id: Args.string({ description: 'id or name, or a beginning or end of the id' }),
+    id: Args.string({ description: 'task name, ID, or ID prefix or suffix' }),
   };
   static override flags = {
-    cpus: Flags.string({ summary: 'cores that the task wants', helpValue: 'N' }),
+    cpus: Flags.string({ summary: 'CPU cores to request', helpValue: 'N' }),
     mem: Flags.string({ summary: 'memory: 512, 512M, 2G', helpValue: 'MB' }),
     disk: Flags.string({ summary: 'disk', helpValue: 'MB' }),
     gpus: Flags.string({ summary: 'whole GPUs', helpValue: 'N' }),
-    ports: Flags.string({ summary: 'how many ports, whichever', helpValue: 'N' }),
-    revocable: Flags.boolean({ summary: 'on cpus and memory that agents lend, and may take back' }),
-    role: Flags.string({ summary: 'the role that it asks in (*)', helpValue: 'ROLE' }),
-    framework: Flags.string({ summary: 'the framework that asks, or that the task is of', helpValue: 'FRAMEWORK' }),
-    on: Flags.string({ summary: 'on this agent only', helpValue: 'AGENT' }),
+    ports: Flags.string({ summary: 'number of ports to request', helpValue: 'N' }),
+    revocable: Flags.boolean({ summary: 'request revocable CPU and memory' }),
+    role: Flags.string({ summary: 'role to request resources for (*)', helpValue: 'ROLE' }),
+    framework: Flags.string({ summary: 'framework that makes the request or owns the task', helpValue: 'FRAMEWORK' }),
+    on: Flags.string({ summary: 'check only this agent', helpValue: 'AGENT' }),
     where: Flags.string({
-      summary: 'constraint on an attribute: rack=b2, rack!=b2, rack~b.*, rack; hostname, region and zone as well',
+      summary: 'attribute constraint: rack=b2, rack!=b2, rack~b.*, rack; also hostname, region and zone',
       helpValue: 'CONSTRAINT',
       multiple: true,
       multipleNonGreedy: true,
     }),
-    agents: Flags.boolean({ summary: 'tell agent by agent (of an agent: framework by framework)', default: false }),
+    agents: Flags.boolean({ summary: 'show details per agent (for an agent: per framework)', default: false }),
     ...showFlags,
   };
 

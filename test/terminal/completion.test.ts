@@ -134,7 +134,7 @@ describe.each(SHELLS)('%s', (shell) => {
     const program = await open(shell, '127.0.0.1:1');
     program.type('mesoctl \t\t');
     const screen = await program.waitForText('workloads on agents');
-    expect(screen).toMatch(/doctor\b.*say what this machine offers for each isolator/);
+    expect(screen).toMatch(/doctor\b.*check this machine's support for each isolator/);
   });
 
   it(`completes files where a flag takes one`, async () => {

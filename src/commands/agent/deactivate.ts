@@ -3,14 +3,14 @@ import { agentArgs, membershipFlags, queryFlags } from '../../cli/client-flags.j
 
 /** Deactivates an agent, so that its resources are no longer offered. */
 export default class AgentDeactivate extends BaseCommand {
-  static override summary = 'Deactivate an agent: nothing of it is offered, its tasks run on.';
+  static override summary = 'Deactivate an agent: stop offering its resources, but keep its tasks running.';
   static override examples = [
     'mesoctl agent deactivate node-17',
-    'mesoctl agent deactivate S17                         the last part of its id',
+    'mesoctl agent deactivate S17                         by ID suffix',
   ];
   static override helpExtras = {
     next: 'mesoctl agent reactivate AGENT · mesoctl agent drain AGENT',
-    exits: '3 no such agent, or several · 5 no leader · 6 it is being marked gone · 8 outcome unknown',
+    exits: '3 no such agent, or ambiguous · 5 no leader · 6 it is being marked gone · 8 outcome unknown',
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = queryFlags;

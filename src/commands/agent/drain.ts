@@ -4,26 +4,26 @@ import { Flags } from '../../cli/oclif.js';
 
 /** Drains an agent: kills its tasks and stops offering its resources. */
 export default class AgentDrain extends BaseCommand {
-  static override summary = 'Drain an agent: it is not offered any more, and its tasks are killed.';
+  static override summary = 'Drain an agent: stop offering its resources and kill its tasks.';
   static override examples = [
-    'mesoctl agent drain node-17 --dry-run                what it would kill',
-    'mesoctl agent drain node-17 --max-grace 10mins       no task gets longer to end',
+    'mesoctl agent drain node-17 --dry-run                preview the tasks to be killed',
+    "mesoctl agent drain node-17 --max-grace 10mins       limit each task's grace period",
     'mesoctl agent drain S17 --mark-gone --confirm node-17',
   ];
   static override helpExtras = {
     next: 'mesoctl agent show AGENT · mesoctl task list --filter host=HOST · mesoctl agent reactivate AGENT',
     exits:
-      '1 the answer was no · 2 a question and nobody to ask · 3 no such agent, or several · 6 it cannot drain (maintenance) · 8 outcome unknown',
+      '1 confirmation declined · 2 cannot prompt for confirmation · 3 no such agent, or ambiguous · 6 it cannot drain (maintenance) · 8 outcome unknown',
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = queryFlags;
   static override args = agentArgs;
   static override flags = {
     'max-grace': Flags.string({
-      summary: 'most time that a task gets to end (default: its own)',
+      summary: "maximum grace period per task (default: the task's own)",
       helpValue: 'DURATION',
     }),
-    'mark-gone': Flags.boolean({ summary: 'when it is empty, mark it gone: it never comes back', default: false }),
+    'mark-gone': Flags.boolean({ summary: 'mark the agent permanently gone once it is drained', default: false }),
     ...changeFlags,
     confirm: finalFlags.confirm,
   };

@@ -3,16 +3,16 @@ import { agentArgs, finalFlags, queryFlags } from '../../cli/client-flags.js';
 
 /** Marks an agent as permanently gone. */
 export default class AgentGone extends BaseCommand {
-  static override summary = 'Mark an agent gone: its tasks are over, and it never comes back.';
+  static override summary = 'Mark an agent and its tasks as permanently gone.';
   static override examples = [
-    'mesoctl agent gone node-17 --dry-run                 what would be over',
+    'mesoctl agent gone node-17 --dry-run                 preview the affected tasks',
     'mesoctl agent gone node-17',
     'mesoctl agent gone S17 --confirm node-17             for scripts',
   ];
   static override helpExtras = {
     next: 'mesoctl agent list · mesoctl agent drain AGENT --mark-gone',
     exits:
-      '1 another name was typed · 2 a question and nobody to ask · 3 no such agent, or several · 5 no leader · 8 outcome unknown',
+      '1 confirmation did not match · 2 cannot prompt for confirmation · 3 no such agent, or ambiguous · 5 no leader · 8 outcome unknown',
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = queryFlags;

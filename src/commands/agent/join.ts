@@ -6,22 +6,22 @@ import { MESOS_AGENT_FLAGS } from '../../daemon/config/mesos-flags.js';
 
 /** Runs an agent in the foreground until it receives a signal. */
 export default class AgentJoin extends BaseCommand {
-  static override summary = 'Start an agent on this machine and join it to a cluster: it runs tasks in containers.';
+  static override summary = 'Start an agent on this machine and join a cluster to run tasks in containers.';
   static override examples = [
     'mesoctl agent join 127.0.0.1:5050',
-    'mesoctl agent join m1:5050 --token mcj_...               a secured cluster; later without the token',
+    'mesoctl agent join m1:5050 --token mcj_...               secured cluster; token needed only once',
     'mesoctl agent join m1:5050,m2:5050,m3:5050 --attributes rack:b2',
     'mesoctl agent join m1:5050 --resources "cpus:2;mem:4096" --port 5052 --work-dir /srv/agent2',
   ];
   static override helpExtras = {
     next: 'mesoctl doctor · mesoctl task launch -- echo hello',
     exits:
-      '1 cannot start now (port in use, directory locked) · 78 no restart helps (isolation missing, newer data) · 2 bad flag. SIGTERM leaves tasks running, SIGUSR1 ends them and leaves the cluster',
+      '1 cannot start now (port in use, directory locked) · 78 permanent failure (isolation missing, newer data) · 2 bad flag. SIGTERM leaves tasks running, SIGUSR1 kills them and leaves the cluster',
     files: {
-      '/var/lib/mesoctl/agent': 'work directory of root: sandboxes and what must survive; locked while an agent runs',
-      '~/.local/state/mesoctl/agent': 'work directory of anybody else',
+      '/var/lib/mesoctl/agent': 'work directory for root: sandboxes and persistent state; locked while an agent runs',
+      '~/.local/state/mesoctl/agent': 'work directory for other users',
       '/run/mesoctl, /dev/shm/mesoctl':
-        'of root, where it is a tmpfs: records of living containers; do not remove it while tasks run',
+        'for root, if on tmpfs: state of running containers; do not remove while tasks run',
     },
   };
   static override args = {

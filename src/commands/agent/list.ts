@@ -4,17 +4,17 @@ import { listColumnsOf } from '../../cli/list/list-columns.js';
 
 /** Lists the cluster's agents. */
 export default class AgentList extends BaseCommand {
-  static override summary = 'List agents: state, tasks, and what is allocated of what they have.';
+  static override summary = 'List agents: state, tasks, and allocated and total resources.';
   static override description =
-    'While agents run another release than the leading master, the table has their VERSION.';
+    'A VERSION column appears when any agent runs a different release from the leading master.';
   static override examples = [
     'mesoctl agent list',
-    "mesoctl agent list --filter '!state=ACTIVE'          what is not well",
+    "mesoctl agent list --filter '!state=ACTIVE'          agents that are not active",
     'mesoctl agent list -o wide --sort -cpu',
   ];
   static override helpExtras = {
     next: 'mesoctl agent show AGENT · mesoctl task list --filter host=HOST',
-    exits: '0 also for an empty list · 5 no master · 7 no answer within --timeout',
+    exits: '0 even if the list is empty · 5 no master · 7 no response within --timeout',
     ...listColumnsOf('agents'),
   };
   static override baseFlags = queryFlags;

@@ -3,14 +3,14 @@ import { agentArgs, logFlags, queryFlags } from '../../cli/client-flags.js';
 
 /** Prints an agent's daemon log. */
 export default class AgentLogs extends BaseCommand {
-  static override summary = 'Print the log of an agent itself, not of its tasks; with -f go on with it.';
+  static override summary = "Print or follow an agent's daemon log.";
   static override description = [
-    'The agent shows the file of its --external-log-file. Where there is none, its log is in the journal of its machine.',
+    "The agent serves its --external-log-file. If that is not set, read the journal on the agent's machine.",
   ].join('\n');
   static override examples = ['mesoctl agent logs node-17 --tail 100', 'mesoctl agent logs node-17 -f'];
   static override helpExtras = {
     next: 'mesoctl agent show AGENT · mesoctl task logs TASK',
-    exits: '3 no such agent, or it shows no log · 5 no master, or the agent is unreachable · 130 Ctrl-C',
+    exits: '3 no such agent, or no log file · 5 no master, or the agent is unreachable · 130 Ctrl-C',
   };
   static override baseFlags = queryFlags;
   static override args = agentArgs;

@@ -3,14 +3,14 @@ import { agentArgs, membershipFlags, queryFlags } from '../../cli/client-flags.j
 
 /** Reactivates an agent, so that its resources are offered again. */
 export default class AgentReactivate extends BaseCommand {
-  static override summary = 'Reactivate an agent that was deactivated or drained: it is offered again.';
+  static override summary = 'Reactivate a deactivated or drained agent: resume offering its resources.';
   static override examples = [
     'mesoctl agent reactivate node-17',
-    'mesoctl agent reactivate S17                         the last part of its id',
+    'mesoctl agent reactivate S17                         by ID suffix',
   ];
   static override helpExtras = {
     next: 'mesoctl agent show AGENT · mesoctl offer list',
-    exits: '3 no such agent, or several · 5 no leader · 6 it still drains, or is active · 8 outcome unknown',
+    exits: '3 no such agent, or ambiguous · 5 no leader · 6 still draining, or already active · 8 outcome unknown',
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = queryFlags;

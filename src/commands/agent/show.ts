@@ -3,15 +3,15 @@ import { agentArgs, queryFlags, showFlags } from '../../cli/client-flags.js';
 
 /** Shows the details of an agent. */
 export default class AgentShow extends BaseCommand {
-  static override summary = 'Show an agent: its state, resources four ways, what each role has of it.';
+  static override summary = 'Show an agent: state, resources and allocation by role.';
   static override examples = [
     'mesoctl agent show node-17',
-    'mesoctl agent show S17                               the last part of its id',
+    'mesoctl agent show S17                               by ID suffix',
     "mesoctl agent show node-17 --json | jq '.free'",
   ];
   static override helpExtras = {
     next: 'mesoctl task list --filter host=HOST · mesoctl agent list',
-    exits: '3 no such agent, or several · 5 no master',
+    exits: '3 no such agent, or ambiguous · 5 no master',
   };
   static override baseFlags = queryFlags;
   static override args = agentArgs;

@@ -5,21 +5,23 @@ import { rolloutFlags, servicesFlags } from '../../cli/services/services-flags.j
 
 /** Deletes apps and stops their instances. */
 export default class AppDelete extends BaseCommand {
-  static override summary = 'Delete apps with all their instances and versions, and wait until they have ended.';
-  static override description =
-    'One app that is named in full is deleted at once; several, one by a part of its id, or one with persistent\nvolumes, whose data goes with it, are listed and asked about.';
+  static override summary = 'Delete apps with all their instances and versions, and wait for them to stop.';
+  static override description = [
+    'A single app given by its full ID is deleted immediately. Asks for confirmation for multiple apps, a partial',
+    'ID, or an app with persistent volumes, whose data is also deleted.',
+  ].join('\n');
   static override examples = ['mesoctl app delete hello', 'mesoctl app delete shop/web shop/db --yes'];
   static override usage = 'APP... [flags]';
   static override helpExtras = {
     next: 'mesoctl app list',
     exits:
-      '1 the answer was no · 2 a question and nobody to ask · 3 no such app, or several · 5 no services · 7 not ended within --timeout',
+      '1 confirmation declined · 2 cannot prompt for confirmation · 3 no such app, or ambiguous · 5 no services · 7 not stopped within --timeout',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;
   static override strict = false;
   static override args = {
-    app: Args.string({ description: 'ids, or ends of them that no other has', required: true }),
+    app: Args.string({ description: 'app IDs or unique ID suffixes', required: true }),
   };
   static override flags = { ...questionFlags, detach: rolloutFlags.detach, timeout: rolloutFlags.timeout };
 

@@ -5,10 +5,11 @@ import { rolloutFlags, servicesFlags } from '../../cli/services/services-flags.j
 
 /** Creates or updates apps and jobs from definition files. */
 export default class AppDeploy extends BaseCommand {
-  static override summary = 'Create or change the apps that files describe, and wait until they are ready.';
+  static override summary = 'Create or update apps from files, and wait until they are ready.';
   static override description = [
-    'YAML or JSON, several apps, pods or groups in a file: the keys of Marathon, and short ones. Says first what will change and',
-    'restart. Without "instances" an app keeps as many as it has. Ctrl-C stops the wait only.',
+    'A YAML or JSON file can define multiple apps, pods or groups, using Marathon fields or their short forms.',
+    'First prints what will change and restart. If "instances" is omitted, an app keeps its current count. Ctrl-C',
+    'only stops waiting.',
   ].join('\n');
   static override examples = [
     'mesoctl app deploy web.yaml',
@@ -19,12 +20,12 @@ export default class AppDeploy extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl app show APP · mesoctl app rollback APP',
     exits:
-      '1 it failed, or was rolled back · 2 bad file · 5 no services · 6 another change is under way · 7 not ready within --timeout, it goes on',
+      '1 failed or rolled back · 2 bad file · 5 no services · 6 another rollout is in progress · 7 not ready within --timeout (the rollout continues)',
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = servicesFlags;
   static override strict = false;
-  static override args = { file: Args.string({ description: 'files that describe apps; - is stdin', required: true }) };
+  static override args = { file: Args.string({ description: 'app definition files; - reads stdin', required: true }) };
   static override flags = { ...rolloutFlags, ...membershipFlags };
 
   async run(): Promise<void> {

@@ -5,11 +5,11 @@ import { servicesFlags } from '../../cli/services/services-flags.js';
 
 /** Runs a command inside an app instance. */
 export default class AppExec extends BaseCommand {
-  static override summary = 'Run a command inside an instance of an app, as task exec does.';
+  static override summary = 'Run a command in an app instance, like task exec.';
   static override description = [
-    'Without INSTANCE it takes one that is ready, else one that runs, and says which if there are several. An instance is',
-    'named by a beginning of its id, as app show has it. Of a pod it takes the first container that runs, or --container.',
-    'Ctrl-C goes to the command; Ctrl-p Ctrl-q leaves.',
+    'INSTANCE is a prefix of an ID from app show. If omitted, selects a ready instance, or else a running one, and',
+    'prints the choice if there are several. In a pod, uses --container or the first running container. Ctrl-C is',
+    'sent to the command; Ctrl-p Ctrl-q disconnects.',
   ].join('\n');
   static override examples = [
     'mesoctl app exec -it web -- sh',
@@ -20,21 +20,21 @@ export default class AppExec extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl app logs -f APP',
     exits:
-      "the command's own · 128+n ended by signal n · 3 no such app or instance, or several · 5 no services, or its agent is unreachable · 6 it does not run · 125 could not be run",
+      "the command's exit status · 128+n killed by signal n · 3 no such app or instance, or ambiguous · 5 no services, or its agent is unreachable · 6 not running · 125 could not be run",
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;
   static override strict = false;
   static override args = { app: Args.string({ description: 'APP, or APP/INSTANCE', required: true }) };
   static override flags = {
-    interactive: Flags.boolean({ char: 'i', summary: 'pass on what is typed or piped in' }),
-    tty: Flags.boolean({ char: 't', summary: 'give the command a terminal' }),
+    interactive: Flags.boolean({ char: 'i', summary: 'pass stdin to the command' }),
+    tty: Flags.boolean({ char: 't', summary: 'allocate a terminal for the command' }),
     user: Flags.string({
       char: 'u',
       summary: "run as this user instead of the task's; in an image NAME|UID[:GROUP]",
       helpValue: 'USER',
     }),
-    container: Flags.string({ summary: 'of a pod: the container to run it in', helpValue: 'NAME' }),
+    container: Flags.string({ summary: 'pod container to run the command in', helpValue: 'NAME' }),
   };
 
   async run(): Promise<void> {

@@ -6,13 +6,13 @@ import { appArgs, servicesFlags } from '../../cli/services/services-flags.js';
 export default class AppHistory extends BaseCommand {
   static override summary = 'List the versions of an app, newest first: who changed what, and why.';
   static override description = [
-    'The last 50 are kept. BY is the account in a secured cluster; MESSAGE is what --message said, or the header',
-    'Mesoctl-Message. With --json each has its whole definition.',
+    'The last 50 versions are retained. BY is the account, in a secured cluster. MESSAGE comes from --message or',
+    "the Mesoctl-Message header. --json includes each version's full definition.",
   ].join('\n');
   static override examples = ['mesoctl app history web', "mesoctl app history web --json | jq '.[1].definition'"];
   static override helpExtras = {
     next: 'mesoctl app rollback APP VERSION',
-    exits: '3 no such app, or several · 5 no services',
+    exits: '3 no such app, or ambiguous · 5 no services',
   };
   static override baseFlags = servicesFlags;
   static override args = appArgs;

@@ -5,11 +5,11 @@ import { rolloutFlags, servicesFlags } from '../../cli/services/services-flags.j
 
 /** Imports definitions from Marathon or Metronome. */
 export default class AppImport extends BaseCommand {
-  static override summary = 'Take over the apps, groups and jobs of a running Marathon or Metronome.';
+  static override summary = 'Import apps, groups and jobs from a running Marathon or Metronome.';
   static override description = [
-    'Says of each what becomes of it, and what cannot run here and why. Nothing is changed there, and what is here already',
-    'only by --force. May be run again: it goes on with what is missing. A saved answer of /v2/groups, /v2/apps or /v1/jobs',
-    'will do as well.',
+    'Reports the result for each item, and explains what is unsupported. Never modifies the source, and overwrites',
+    'existing items only with --force. Run it again to import what is still missing. Also accepts a saved response',
+    'from /v2/groups, /v2/apps or /v1/jobs.',
   ].join('\n');
   static override examples = [
     'mesoctl app import http://marathon:8080 --dry-run',
@@ -20,17 +20,17 @@ export default class AppImport extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl app list · mesoctl why app APP',
     exits:
-      '2 no such answers · 4 another login there · 5 it does not answer, or no services · 6 something was not taken over',
+      '2 invalid source data · 4 source authentication failed · 5 source unreachable, or no services · 6 import incomplete',
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = servicesFlags;
   static override args = {
-    source: Args.string({ description: 'http://HOST:PORT of Marathon, or a file; - is stdin', required: true }),
+    source: Args.string({ description: 'Marathon URL (http://HOST:PORT) or a file; - reads stdin', required: true }),
   };
   static override flags = {
-    force: Flags.boolean({ summary: 'change apps and jobs that are here already to what they are there' }),
+    force: Flags.boolean({ summary: 'overwrite existing apps and jobs' }),
     'password-file': Flags.string({
-      summary: 'password of the user in the address; - is stdin',
+      summary: 'file with the password for the user in the URL; - reads stdin',
       helpValue: 'FILE',
     }),
     message: rolloutFlags.message,

@@ -7,8 +7,8 @@ import { servicesFlags } from '../../cli/services/services-flags.js';
 export default class AppList extends BaseCommand {
   static override summary = 'List apps, those with problems first: state, ready instances, address.';
   static override description = [
-    'CPU and MEM are of all wanted instances together. STATE: deploying, failing (its tasks keep ending), waiting (no offer',
-    'fits), suspended (none wanted), degraded (fewer ready than wanted), running.',
+    'CPU and MEM are totals for all desired instances. STATE is deploying, failing (tasks keep exiting), waiting',
+    '(no matching offer), suspended (scaled to 0), degraded (fewer ready than desired) or running.',
   ].join('\n');
   static override examples = [
     'mesoctl app list',
@@ -16,7 +16,7 @@ export default class AppList extends BaseCommand {
   ];
   static override helpExtras = {
     next: 'mesoctl app show APP · mesoctl why app APP',
-    exits: '0 also for an empty list · 5 no services · 7 no answer within --timeout',
+    exits: '0 even if the list is empty · 5 no services · 7 no response within --timeout',
     columns: APP_COLUMNS.map(({ key }) => key),
   };
   static override baseFlags = servicesFlags;

@@ -4,10 +4,10 @@ import { servicesFlags } from '../../cli/services/services-flags.js';
 
 /** Prints the output of an app's tasks. */
 export default class AppLogs extends BaseCommand {
-  static override summary = 'Print what the instances of an app write, each line with its instance.';
+  static override summary = "Print an app's logs, labelling each line with its instance.";
   static override description = [
-    'Both stdout and stderr, each to its own stream, unless one is asked for. With -f it follows instances that come later as',
-    'well, until Ctrl-C. An instance is named by a beginning of its id, as app show has it.',
+    'By default, prints both stdout and stderr, each to the matching stream. With -f, also follows new instances',
+    'until Ctrl-C. INSTANCE is a prefix of an ID from app show.',
   ].join('\n');
   static override examples = [
     'mesoctl app logs -f web',
@@ -21,11 +21,11 @@ export default class AppLogs extends BaseCommand {
   static override baseFlags = servicesFlags;
   static override args = { app: Args.string({ description: 'APP, or APP/INSTANCE', required: true }) };
   static override flags = {
-    follow: Flags.boolean({ char: 'f', summary: 'go on with what they write, until Ctrl-C' }),
-    stdout: Flags.boolean({ summary: 'only what they wrote to stdout' }),
-    stderr: Flags.boolean({ summary: 'only what they wrote to stderr' }),
-    container: Flags.string({ summary: 'of a pod: only this container', helpValue: 'NAME' }),
-    tail: Flags.integer({ char: 'n', summary: 'begin with the last N lines of each', helpValue: 'N', min: 0 }),
+    follow: Flags.boolean({ char: 'f', summary: 'stream the logs until Ctrl-C' }),
+    stdout: Flags.boolean({ summary: 'print only stdout' }),
+    stderr: Flags.boolean({ summary: 'print only stderr' }),
+    container: Flags.string({ summary: "print only this pod container's logs", helpValue: 'NAME' }),
+    tail: Flags.integer({ char: 'n', summary: 'start with the last N lines of each log', helpValue: 'N', min: 0 }),
   };
 
   async run(): Promise<void> {

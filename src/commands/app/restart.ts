@@ -3,12 +3,12 @@ import { appArgs, rolloutFlags, servicesFlags } from '../../cli/services/service
 
 /** Performs a rolling restart of an app. */
 export default class AppRestart extends BaseCommand {
-  static override summary = 'Replace all instances of an app by new ones, as a change of it would.';
+  static override summary = 'Restart an app by replacing all its instances in a rollout.';
   static override examples = ['mesoctl app restart web'];
   static override helpExtras = {
     next: 'mesoctl app show APP',
     exits:
-      '3 no such app, or several · 5 no services · 6 another change is under way · 7 not ready within --timeout, it goes on',
+      '3 no such app, or ambiguous · 5 no services · 6 another rollout is in progress · 7 not ready within --timeout (the rollout continues)',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;

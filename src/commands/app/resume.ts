@@ -2,7 +2,7 @@ import { SteerCommand } from '../../cli/app/steer-command.js';
 
 /** Resumes a paused, cancelled or failed rollout. */
 export default class AppResume extends SteerCommand {
-  static override summary = 'Continue a change that is paused, was cancelled or has failed.';
+  static override summary = 'Resume a rollout: paused, cancelled or failed.';
   static override examples = ['mesoctl app resume web'];
 
   protected readonly step = 'resume';

@@ -9,13 +9,13 @@ export default class AppRollback extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl app show APP',
     exits:
-      '3 no such app or version · 5 no services · 6 another change is under way · 7 not ready within --timeout, it goes on',
+      '3 no such app or version · 5 no services · 6 another rollout is in progress · 7 not ready within --timeout (the rollout continues)',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;
   static override args = {
     ...appArgs,
-    version: Args.string({ description: 'the version, or a beginning of it, as app history has them' }),
+    version: Args.string({ description: 'version or version prefix from app history' }),
   };
   static override flags = rolloutFlags;
 

@@ -7,11 +7,11 @@ import { readyTimeoutFlag, rolloutFlags, servicesFlags } from '../../cli/service
 
 /** Starts an app that is kept running. */
 export default class AppRun extends BaseCommand {
-  static override summary = 'Run a command as an app: it is kept running, on another agent if need be.';
+  static override summary = 'Run a command as an app, restarting or rescheduling it as needed.';
   static override description = [
-    'Waits until it is ready and prints its addresses; Ctrl-C stops the wait only. Each --port is a port of the agent, which',
-    'the command finds as PORT, PORT1, ... and PORT_NAME. A single word with blanks after -- is a command line for sh.',
-    'With --image, other words replace its CMD, as with docker run.',
+    'Waits until the app is ready and prints its addresses; Ctrl-C only stops waiting. Each --port allocates an',
+    'agent port, passed to the command as PORT, PORT1, ... and PORT_NAME. A single argument after -- that contains',
+    "spaces is run by sh. Otherwise, with --image, the arguments replace the image's CMD, as in docker run.",
   ].join('\n');
   static override examples = [
     "mesoctl app run hello --port http -- 'python3 -m http.server $PORT'",
@@ -23,13 +23,13 @@ export default class AppRun extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl app logs -f NAME · mesoctl app scale NAME N · mesoctl app delete NAME',
     exits:
-      '1 it never ran, or keeps exiting · 2 bad flag · 5 no services · 6 the name is taken · 7 not placed or not ready within --timeout, it goes on',
+      '1 it never ran, or keeps exiting · 2 bad flag · 5 no services · 6 the name is taken · 7 not placed or not ready within --timeout (the rollout continues)',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;
   static override args = {
     name: Args.string({
-      description: 'its name: a to z, 0 to 9 and "-"; with groups in front: shop/web',
+      description: 'app name (a-z, 0-9 and "-"), optionally prefixed with groups: shop/web',
       required: true,
     }),
   };

@@ -9,10 +9,10 @@ const settings = { helpValue: 'NAME=VALUE', multiple: true, multipleNonGreedy: t
 
 /** Changes an app without a file. */
 export default class AppSet extends BaseCommand {
-  static override summary = 'Change the image, command, resources, variables or labels of an app.';
+  static override summary = 'Update an app: image, command, resources, environment or labels.';
   static override description = [
-    'What is not named stays. Says first what will change and restart, then waits until it is ready; Ctrl-C stops the wait',
-    'only. The next app deploy makes the app as its file says again.',
+    'Omitted settings are unchanged. Prints what will change and restart, then waits until the app is ready; Ctrl-C',
+    "only stops waiting. The next app deploy resets the app to its file's definition.",
   ].join('\n');
   static override examples = [
     'mesoctl app set web --image shop/web:1.9 -m "new header"',
@@ -23,28 +23,32 @@ export default class AppSet extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl app history APP · mesoctl app rollback APP',
     exits:
-      '1 it failed, or was rolled back · 2 bad flag · 3 no such app, or several · 5 no services · 6 another change is under way, or it is a pod · 7 not ready within --timeout, it goes on',
+      '1 failed or rolled back · 2 bad flag · 3 no such app, or ambiguous · 5 no services · 6 another rollout is in progress, or it is a pod · 7 not ready within --timeout (the rollout continues)',
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = servicesFlags;
   static override args = appArgs;
   static override flags = {
-    image: Flags.string({ summary: 'image whose files it sees', helpValue: 'IMAGE' }),
-    cpus: Flags.string({ summary: 'cores of each instance', helpValue: 'N' }),
-    mem: Flags.string({ summary: 'memory of each: 512, 512M, 2G', helpValue: 'MB' }),
-    disk: Flags.string({ summary: 'disk of each', helpValue: 'MB' }),
-    gpus: Flags.integer({ summary: 'GPUs that each has to itself', helpValue: 'N', min: 0, max: 1000 }),
-    user: Flags.string({ summary: 'user it runs as; in an image also UID:GID', helpValue: 'USER' }),
+    image: Flags.string({ summary: 'container image', helpValue: 'IMAGE' }),
+    cpus: Flags.string({ summary: 'CPU cores per instance', helpValue: 'N' }),
+    mem: Flags.string({ summary: 'memory per instance: 512, 512M, 2G', helpValue: 'MB' }),
+    disk: Flags.string({ summary: 'disk space per instance', helpValue: 'MB' }),
+    gpus: Flags.integer({ summary: 'dedicated GPUs per instance', helpValue: 'N', min: 0, max: 1000 }),
+    user: Flags.string({ summary: 'user to run as; with an image, also UID:GID', helpValue: 'USER' }),
     ...imageFlags,
     grace: taskFlags.grace,
     volume: Flags.string({
       ...settings,
       char: 'v',
-      summary: 'mount a path of the agent, or a persistent volume that the app has',
+      summary: "mount a host path or one of the app's persistent volumes",
       helpValue: 'SOURCE:PATH',
     }),
-    env: Flags.string({ ...settings, char: 'e', summary: 'variable; NAME alone passes on your own, NAME- removes it' }),
-    label: Flags.string({ ...settings, summary: 'label; NAME- removes it' }),
+    env: Flags.string({
+      ...settings,
+      char: 'e',
+      summary: 'set an environment variable; NAME alone copies your value, NAME- removes it',
+    }),
+    label: Flags.string({ ...settings, summary: 'set a label; NAME- removes it' }),
     ...rolloutFlags,
     ...membershipFlags,
   };

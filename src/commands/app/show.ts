@@ -8,7 +8,7 @@ export default class AppShow extends BaseCommand {
   static override examples = ['mesoctl app show web', "mesoctl app show web --json | jq '.instances[].host'"];
   static override helpExtras = {
     next: 'mesoctl app logs APP · mesoctl why app APP',
-    exits: '3 no such app, or several · 5 no services',
+    exits: '3 no such app, or ambiguous · 5 no services',
   };
   static override baseFlags = servicesFlags;
   static override args = appArgs;

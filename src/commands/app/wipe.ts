@@ -5,20 +5,21 @@ import { servicesFlags } from '../../cli/services/services-flags.js';
 
 /** Deletes the data of one instance. */
 export default class AppWipe extends BaseCommand {
-  static override summary = 'End an instance of an app and delete its persistent volumes.';
+  static override summary = 'Kill an app instance and delete its persistent volumes.';
   static override description =
-    'Another instance begins with empty volumes, wherever there is room; of spare volumes only the data goes.';
+    'A replacement starts with empty volumes on any agent with capacity. For spare volumes, only the data is deleted.';
   static override examples = ['mesoctl app wipe db/7f3a', 'mesoctl app wipe shop/db/7f3a --confirm shop/db'];
   static override usage = 'APP/INSTANCE [flags]';
   static override helpExtras = {
     next: 'mesoctl app show APP',
-    exits: '1 another name was typed · 2 a question and nobody to ask · 3 no such instance, or several · 5 no services',
+    exits:
+      '1 confirmation did not match · 2 cannot prompt for confirmation · 3 no such instance, or ambiguous · 5 no services',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;
   static override args = {
     instance: Args.string({
-      description: 'the app, "/", and the beginning of an instance in app show',
+      description: 'app ID, "/", and an instance ID prefix from app show',
       required: true,
     }),
   };

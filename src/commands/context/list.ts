@@ -3,7 +3,7 @@ import { jsonFlag, showFlags } from '../../cli/client-flags.js';
 
 /** Lists the saved contexts. */
 export default class ContextList extends BaseCommand {
-  static override summary = 'List contexts: the clusters that have a name here, and which one is in use.';
+  static override summary = 'List saved contexts and mark the current one.';
   static override examples = ['mesoctl context list', 'mesoctl context list -o name | xargs -n 1 mesoctl context test'];
   static override helpExtras = { next: 'mesoctl context use CONTEXT · mesoctl context add NAME --master HOST:PORT' };
   static override baseFlags = { ...globalFlags, ...jsonFlag };

@@ -3,11 +3,11 @@ import { Args } from '../../cli/oclif.js';
 
 /** Removes a context without affecting its cluster. */
 export default class ContextRemove extends BaseCommand {
-  static override summary = 'Remove a context: its name goes, nothing happens to the cluster.';
+  static override summary = 'Remove a context without affecting its cluster.';
   static override examples = ['mesoctl context remove lab'];
-  static override helpExtras = { next: 'mesoctl context list', exits: '3 there is no such context' };
+  static override helpExtras = { next: 'mesoctl context list', exits: '3 no such context' };
   static override baseFlags = globalFlags;
-  static override args = { context: Args.string({ description: 'its name', required: true }) };
+  static override args = { context: Args.string({ description: 'context name', required: true }) };
 
   async run(): Promise<void> {
     const { args } = await this.parse(ContextRemove);

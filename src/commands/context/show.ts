@@ -4,26 +4,26 @@ import { Args, Flags } from '../../cli/oclif.js';
 
 /** Shows which cluster commands currently target. */
 export default class ContextShow extends BaseCommand {
-  static override summary = 'Show which cluster commands typed here are about, and with --origin what says so.';
+  static override summary = 'Show which cluster commands use, and with --origin where that is set.';
   static override description = [
-    'A flag wins over the environment (MESOCTL_MASTER, MESOCTL_CONTEXT), that over the context in use, that over the master',
-    'of this machine.',
+    'Order of precedence: flags, the environment (MESOCTL_MASTER, MESOCTL_CONTEXT), the current context, the local',
+    'master.',
   ].join('\n');
   static override examples = [
     'mesoctl context show',
-    'mesoctl context show --origin                        which flag, variable or file says so',
+    'mesoctl context show --origin                        show the source of each value',
     'mesoctl context show prod',
-    'PS1="(\\$(mesoctl context show -o name)) $PS1"        the name in the prompt of bash',
+    'PS1="(\\$(mesoctl context show -o name)) $PS1"        show the name in the bash prompt',
   ];
   static override helpExtras = {
     next: 'mesoctl context test · mesoctl context use CONTEXT',
-    exits: '3 there is no such context',
+    exits: '3 no such context',
   };
   static override baseFlags = clientFlags;
-  static override args = { context: Args.string({ description: 'its name; default: what is in use' }) };
+  static override args = { context: Args.string({ description: 'context name (default: the current context)' }) };
   static override flags = {
     ...showFlags,
-    origin: Flags.boolean({ summary: 'where each value comes from', default: false }),
+    origin: Flags.boolean({ summary: 'show the flag, variable or file that sets each value', default: false }),
   };
 
   async run(): Promise<void> {

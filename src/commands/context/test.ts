@@ -4,19 +4,18 @@ import { Args } from '../../cli/oclif.js';
 
 /** Tests connectivity to each master of a cluster. */
 export default class ContextTest extends BaseCommand {
-  static override summary =
-    'Ask each master of a cluster: does it answer, does it lead, what is its version and its clock.';
+  static override summary = 'Check each master: reachability, leadership, version and clock.';
   static override examples = [
-    'mesoctl context test                                 the cluster in use',
+    'mesoctl context test                                 the current cluster',
     'mesoctl context test prod',
-    'mesoctl context test --master m1:5050,m2:5050        before it has a name',
+    'mesoctl context test --master m1:5050,m2:5050        before adding a context',
   ];
   static override helpExtras = {
     next: 'mesoctl master list · mesoctl master show',
-    exits: '3 there is no such context · 5 the leader does not answer',
+    exits: '3 no such context · 5 the leader does not respond',
   };
   static override baseFlags = clientFlags;
-  static override args = { context: Args.string({ description: 'its name; default: what is in use' }) };
+  static override args = { context: Args.string({ description: 'context name (default: the current context)' }) };
   static override flags = { output: showFlags.output };
 
   async run(): Promise<void> {

@@ -3,19 +3,19 @@ import { Args, Flags } from '../../cli/oclif.js';
 
 /** Sets the default context. */
 export default class ContextUse extends BaseCommand {
-  static override summary = 'Use a context from now on: commands are about its cluster unless they name another.';
+  static override summary = 'Set the current context, which commands use by default.';
   static override examples = [
     'mesoctl context use lab',
-    'mesoctl -c prod task list                            only this once',
-    'mesoctl context use --none                           the master of this machine again',
+    'mesoctl -c prod task list                            for one command only',
+    'mesoctl context use --none                           switch back to the local master',
   ];
   static override helpExtras = {
     next: 'mesoctl context show --origin · mesoctl context test',
-    exits: '3 there is no such context',
+    exits: '3 no such context',
   };
   static override baseFlags = globalFlags;
-  static override args = { context: Args.string({ description: 'its name' }) };
-  static override flags = { none: Flags.boolean({ summary: 'use none', default: false }) };
+  static override args = { context: Args.string({ description: 'context name' }) };
+  static override flags = { none: Flags.boolean({ summary: 'unset the current context', default: false }) };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(ContextUse);

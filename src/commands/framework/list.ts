@@ -4,15 +4,15 @@ import { listColumnsOf } from '../../cli/list/list-columns.js';
 
 /** Lists the frameworks. */
 export default class FrameworkList extends BaseCommand {
-  static override summary = 'List frameworks: state, tasks, share of the cluster, offers they hold.';
+  static override summary = 'List frameworks: state, tasks, cluster share and outstanding offers.';
   static override examples = [
     'mesoctl framework list',
     'mesoctl framework list --sort -share -l 10           the ten largest',
-    'mesoctl framework list -o wide                       with declined offers, failures, time to come back',
+    'mesoctl framework list -o wide                       add declined offers, failures and failover timeout',
   ];
   static override helpExtras = {
     next: 'mesoctl framework show FRAMEWORK · mesoctl task list --filter framework==NAME',
-    exits: '0 also for an empty list · 5 no master · 7 no answer within --timeout',
+    exits: '0 even if the list is empty · 5 no master · 7 no response within --timeout',
     ...listColumnsOf('frameworks'),
   };
   static override baseFlags = queryFlags;

@@ -4,24 +4,24 @@ import { Args, Flags } from '../../cli/oclif.js';
 
 /** Shows the details of a framework. */
 export default class FrameworkShow extends BaseCommand {
-  static override summary = 'Show a framework: whether its scheduler is there, what it has, its newest tasks.';
+  static override summary = 'Show a framework: connection state, resources and recent tasks.';
   static override examples = [
     'mesoctl framework show shop',
-    'mesoctl framework show 0007                          the last part of its id',
+    'mesoctl framework show 0007                          by ID suffix',
     "mesoctl framework show shop --json | jq '.offers_declined'",
-    'mesoctl framework show shop --calls                  what became of the calls of its scheduler',
+    "mesoctl framework show shop --calls                  results of its scheduler's calls",
   ];
   static override helpExtras = {
     next: 'mesoctl task list --filter framework==NAME · mesoctl framework teardown FRAMEWORK',
-    exits: '3 no such framework, or several · 5 no master',
+    exits: '3 no such framework, or ambiguous · 5 no master',
   };
   static override baseFlags = queryFlags;
   static override args = {
-    framework: Args.string({ description: 'name or id, its last part, or a beginning or end of it', required: true }),
+    framework: Args.string({ description: 'framework name, ID, or ID prefix or suffix', required: true }),
   };
   static override flags = {
     output: listFlags.output,
-    calls: Flags.boolean({ summary: 'what its scheduler called lately, what became of it, and why' }),
+    calls: Flags.boolean({ summary: 'show recent scheduler calls with their results and reasons' }),
   };
 
   async run(): Promise<void> {

@@ -4,21 +4,21 @@ import { Args } from '../../cli/oclif.js';
 
 /** Removes a framework and kills its tasks. */
 export default class FrameworkTeardown extends BaseCommand {
-  static override summary = 'End a framework: its tasks are killed, and it cannot come back.';
+  static override summary = 'Remove a framework permanently and kill its tasks.';
   static override examples = [
-    'mesoctl framework teardown jobs --dry-run            what it would kill',
+    'mesoctl framework teardown jobs --dry-run            preview the tasks to be killed',
     'mesoctl framework teardown jobs',
     'mesoctl framework teardown 0007 --yes',
   ];
   static override helpExtras = {
     next: 'mesoctl framework list · mesoctl task list --filter state=KILLING',
     exits:
-      '1 the answer was no · 2 a question and nobody to ask · 3 no such framework, or several · 6 it has ended · 8 outcome unknown',
+      '1 confirmation declined · 2 cannot prompt for confirmation · 3 no such framework, or ambiguous · 6 already removed · 8 outcome unknown',
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = queryFlags;
   static override args = {
-    framework: Args.string({ description: 'name or id, its last part, or a beginning or end of it', required: true }),
+    framework: Args.string({ description: 'framework name, ID, or ID prefix or suffix', required: true }),
   };
   static override flags = changeFlags;
 

@@ -3,13 +3,13 @@ import { agentFlags, listFlags, queryFlags, showFlags } from '../../cli/client-f
 
 /** Lists the images that agents store. */
 export default class ImageList extends BaseCommand {
-  static override summary = 'List the images that agents have, and how many containers use them.';
+  static override summary = 'List the images on agents and how many containers use them.';
   static override description =
-    'SIZE is what an image takes on the disk, with layers that it shares with others. USED is when it was last asked for.';
+    'SIZE is the disk usage, including shared layers. USED is when the image was last requested.';
   static override examples = ['mesoctl image list', 'mesoctl image list --agent node-17 --columns image,size,used'];
   static override helpExtras = {
     next: 'mesoctl image pull IMAGE · mesoctl image prune · mesoctl task launch --image IMAGE',
-    exits: '0 also for an empty list · 5 no master, or no agent answers · 7 no answer within --timeout',
+    exits: '0 even if the list is empty · 5 no master, or no agent responds · 7 no response within --timeout',
     columns: ['image', 'agent', 'size', 'containers', 'used', 'created', 'digest'],
   };
   static override baseFlags = queryFlags;

@@ -4,20 +4,22 @@ import { Flags } from '../../cli/oclif.js';
 
 /** Deletes unused images from agents. */
 export default class ImagePrune extends BaseCommand {
-  static override summary = 'Remove the images that no container uses, on one agent or on all.';
-  static override description =
-    'What a task names later is pulled again. Agents do this by themselves when their disk fills up (--image-gc-config).';
+  static override summary = 'Remove unused images from one agent or all agents.';
+  static override description = [
+    'Removed images are pulled again when a task needs them. Agents prune automatically when their disk fills up',
+    '(--image-gc-config).',
+  ].join('\n');
   static override examples = ['mesoctl image prune', 'mesoctl image prune --agent node-17 --keep debian:12'];
   static override helpExtras = {
     next: 'mesoctl image list',
-    exits: '0 also when there is nothing to remove · 5 no master, or no agent answers · 7 not done in time',
+    exits: '0 even when there is nothing to remove · 5 no master, or no agent responds · 7 timed out',
   };
   static override changes = true as const;
   static override baseFlags = patientFlags;
   static override flags = {
     ...agentFlags,
     keep: Flags.string({
-      summary: 'image that stays, by its whole name',
+      summary: 'full name of an image to keep',
       helpValue: 'IMAGE',
       multiple: true,
       multipleNonGreedy: true,

@@ -4,32 +4,32 @@ import { Args, Flags } from '../../cli/oclif.js';
 
 /** Pulls an image on agents ahead of time. */
 export default class ImagePull extends BaseCommand {
-  static override summary = 'Pull an image on agents, so that no task has to wait for it.';
+  static override summary = 'Pull an image on agents before tasks need it.';
   static override description =
-    'An image that is there already is asked for again: its tag may mean another one by now. Layers that are there stay.';
+    'A cached image is checked again, because its tag may have moved. Cached layers are reused.';
   static override examples = [
     'mesoctl image pull debian:12',
     'mesoctl image pull registry.lan/shop/web:1.9 --agent node-17 --secret-file ~/.docker/config.json',
   ];
   static override helpExtras = {
     next: 'mesoctl image list · mesoctl task launch --image IMAGE',
-    exits: '1 some agents do not have it · 5 no master, or no agent answers · 6 it cannot be had · 7 not done in time',
+    exits: '1 failed on some agents · 5 no master, or no agent responds · 6 image unavailable · 7 timed out',
   };
   static override changes = true as const;
   static override baseFlags = {
     ...patientFlags,
     timeout: Flags.string({
-      summary: 'how long to wait for the end of it',
+      summary: 'how long to wait for the pull to finish',
       helpValue: 'DURATION',
       default: '30mins',
       helpGroup: 'GLOBAL',
     }),
   };
-  static override args = { image: Args.string({ description: 'name of the image, as for docker', required: true }) };
+  static override args = { image: Args.string({ description: 'Docker image reference', required: true }) };
   static override flags = {
     ...agentFlags,
     'secret-file': Flags.string({
-      summary: 'credentials for its registry, as docker login writes them (default: those of the agent)',
+      summary: "registry credentials in docker login format (default: the agent's)",
       helpValue: 'FILE',
     }),
   };

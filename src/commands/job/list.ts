@@ -5,14 +5,14 @@ import { servicesFlags } from '../../cli/services/services-flags.js';
 
 /** Lists the jobs. */
 export default class JobList extends BaseCommand {
-  static override summary = 'List jobs, those whose last run failed first: last run, next time.';
+  static override summary = 'List jobs with their last and next run, failed jobs first.';
   static override examples = [
     'mesoctl job list',
     'mesoctl job list --json | jq -r \'.[] | select(.last_run.state == "failed") | .id\'',
   ];
   static override helpExtras = {
     next: 'mesoctl job show JOB · mesoctl why job JOB',
-    exits: '0 also for an empty list · 5 no services · 7 no answer within --timeout',
+    exits: '0 even if the list is empty · 5 no services · 7 no response within --timeout',
     columns: JOB_COLUMNS.map(({ key }) => key),
   };
   static override baseFlags = servicesFlags;

@@ -4,9 +4,11 @@ import { servicesFlags } from '../../cli/services/services-flags.js';
 
 /** Prints the output of a job run. */
 export default class JobLogs extends BaseCommand {
-  static override summary = 'Print what the last run of a job wrote, or another one of its runs.';
-  static override description =
-    'Both stdout and stderr, each to its own stream, unless one is asked for. Agents keep it for a while after the run.';
+  static override summary = "Print the logs of a job's latest run, or of a given run.";
+  static override description = [
+    'By default, prints both stdout and stderr, each to the matching stream. Agents retain logs for a limited time',
+    'after the run.',
+  ].join('\n');
   static override examples = [
     'mesoctl job logs report',
     'mesoctl job logs -f report',
@@ -14,15 +16,15 @@ export default class JobLogs extends BaseCommand {
   ];
   static override helpExtras = {
     next: 'mesoctl job show JOB',
-    exits: '3 no such job or run, or no files of it any more · 5 no services · 130 Ctrl-C',
+    exits: '3 no such job or run, or its logs were deleted · 5 no services · 130 Ctrl-C',
   };
   static override baseFlags = servicesFlags;
   static override args = { job: Args.string({ description: 'JOB, or JOB/RUN', required: true }) };
   static override flags = {
-    follow: Flags.boolean({ char: 'f', summary: 'go on with what it writes, until it ends' }),
-    stdout: Flags.boolean({ summary: 'only what it wrote to stdout' }),
-    stderr: Flags.boolean({ summary: 'only what it wrote to stderr' }),
-    tail: Flags.integer({ char: 'n', summary: 'begin with the last N lines', helpValue: 'N', min: 0 }),
+    follow: Flags.boolean({ char: 'f', summary: 'stream the logs until it exits' }),
+    stdout: Flags.boolean({ summary: 'print only stdout' }),
+    stderr: Flags.boolean({ summary: 'print only stderr' }),
+    tail: Flags.integer({ char: 'n', summary: 'start with the last N lines', helpValue: 'N', min: 0 }),
   };
 
   async run(): Promise<void> {

@@ -4,16 +4,16 @@ import { servicesFlags } from '../../cli/services/services-flags.js';
 
 /** Turns the schedule of a job on. */
 export default class JobResume extends BaseCommand {
-  static override summary = 'Let a suspended job run by itself again.';
-  static override description = 'All its schedules are turned on. What was due meanwhile is not caught up with.';
+  static override summary = 'Resume scheduled runs of a suspended job.';
+  static override description = "Enables all of the job's schedules. Runs missed during the suspension are skipped.";
   static override examples = ['mesoctl job resume report'];
   static override helpExtras = {
     next: 'mesoctl job show JOB',
-    exits: '0 also if it was so already · 3 no such job · 5 no services · 6 it has no schedule',
+    exits: '0 even if nothing changed · 3 no such job · 5 no services · 6 it has no schedule',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;
-  static override args = { job: Args.string({ description: 'its name', required: true }) };
+  static override args = { job: Args.string({ description: 'context name', required: true }) };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(JobResume);

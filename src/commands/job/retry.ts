@@ -5,16 +5,16 @@ import { servicesFlags } from '../../cli/services/services-flags.js';
 
 /** Reruns a failed or finished job run. */
 export default class JobRetry extends BaseCommand {
-  static override summary = 'Run a job again whose last run failed, or repeat any run that is over.';
+  static override summary = 'Retry a job whose last run failed, or repeat any finished run.';
   static override description = [
-    'The new run is of the job as it is now, with the command and the variables that job run gave the old one. Output and',
-    'exit status are those of its command. It goes on when you leave (Ctrl-C).',
+    'Uses the current job definition, with the command and environment variables that job run passed to the',
+    "original run. Prints the command's output and exits with its status. The run continues after Ctrl-C.",
   ].join('\n');
   static override examples = ['mesoctl job retry report', 'mesoctl job retry report/RUN --detach'];
   static override helpExtras = {
     next: 'mesoctl job show JOB · mesoctl job logs JOB',
     exits:
-      "the command's own · 1 it never ran · 3 no such job or run · 5 no services · 6 the run lives, or the last one has not failed · 7 not placed within --timeout, it stays queued · 125 output is missing · 130 Ctrl-C, it goes on",
+      "the command's exit status · 1 it never ran · 3 no such job or run · 5 no services · 6 the run is active, or the last one has not failed · 7 not placed within --timeout (still queued) · 125 output is missing · 130 Ctrl-C (the run continues)",
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;

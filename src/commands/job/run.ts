@@ -7,10 +7,10 @@ import { servicesFlags } from '../../cli/services/services-flags.js';
 
 /** Runs a job once. */
 export default class JobRun extends BaseCommand {
-  static override summary = 'Run a job once, now: output and exit status are those of its command.';
+  static override summary = 'Run a job now, print its output, and exit with its status.';
   static override description = [
-    'A name that is new makes a job of the command; it stays, with its runs, until job delete. Of a job that is there the',
-    'command after -- takes the place of its own this time. It goes on when you leave (Ctrl-C).',
+    'A new name creates a job, which is retained with its runs until job delete. For an existing job, the command',
+    "after -- overrides the job's command for this run only. The run continues after Ctrl-C.",
   ].join('\n');
   static override examples = [
     "mesoctl job run once -- sh -c 'echo done; exit 3'",
@@ -21,11 +21,11 @@ export default class JobRun extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl job show NAME · mesoctl job logs NAME',
     exits:
-      "the command's own · 128+n ended by signal n · 1 it never ran · 3 no such job · 5 no services · 7 not placed within --timeout, it stays queued · 125 output is missing · 130 Ctrl-C, it goes on",
+      "the command's exit status · 128+n killed by signal n · 1 it never ran · 3 no such job · 5 no services · 7 not placed within --timeout (still queued) · 125 output is missing · 130 Ctrl-C (the run continues)",
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;
-  static override args = { job: Args.string({ description: 'its name: a to z, 0 to 9, "-" and "."', required: true }) };
+  static override args = { job: Args.string({ description: 'job name (a-z, 0-9, "-" and ".")', required: true }) };
   static override flags = { ...jobFlags, ...newRunFlags };
 
   async run(): Promise<void> {

@@ -7,10 +7,10 @@ import { servicesFlags } from '../../cli/services/services-flags.js';
 
 /** Creates a scheduled job or changes its schedule. */
 export default class JobSchedule extends BaseCommand {
-  static override summary = 'Create a job that runs by itself, or change when one does; prints the next three times.';
+  static override summary = 'Create or reschedule a cron job, and print its next three run times.';
   static override description = [
-    'A job that is there keeps what is not said. Where the clock is put forward, a time that is skipped comes at the',
-    'end of the gap; where it is put back, a time that comes twice counts once.',
+    'Omitted settings of an existing job are unchanged. When clocks move forward, a skipped run starts at the end',
+    'of the gap. When clocks move back, a repeated time triggers one run.',
   ].join('\n');
   static override examples = [
     'mesoctl job schedule report --cron "0 2 * * *" --timezone Europe/Berlin -- ./report',
@@ -23,7 +23,7 @@ export default class JobSchedule extends BaseCommand {
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;
-  static override args = { job: Args.string({ description: 'its name: a to z, 0 to 9, "-" and "."', required: true }) };
+  static override args = { job: Args.string({ description: 'job name (a-z, 0-9, "-" and ".")', required: true }) };
   static override flags = {
     ...jobFlags,
     cron: Flags.string({
@@ -31,12 +31,12 @@ export default class JobSchedule extends BaseCommand {
       helpValue: 'PATTERN',
       required: true,
     }),
-    timezone: Flags.string({ summary: 'whose clock is meant (UTC, or as it was)', helpValue: 'ZONE' }),
+    timezone: Flags.string({ summary: 'time zone of the schedule (default: unchanged, or UTC)', helpValue: 'ZONE' }),
     overlap: Flags.option({
       options: ['allow', 'forbid', 'replace'] as const,
-      summary: 'what becomes of a run that is due while the last one lives (allow)',
+      summary: 'policy when a run is due while the previous run is active (allow)',
     })(),
-    'catch-up': Flags.string({ summary: 'how late a run may still begin (15 minutes)', helpValue: 'DURATION' }),
+    'catch-up': Flags.string({ summary: 'how late a missed run may start (15 minutes)', helpValue: 'DURATION' }),
   };
 
   async run(): Promise<void> {

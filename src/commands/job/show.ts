@@ -5,14 +5,14 @@ import { servicesFlags } from '../../cli/services/services-flags.js';
 
 /** Shows a job and its recent runs. */
 export default class JobShow extends BaseCommand {
-  static override summary = 'Show a job: when it runs, and how its last runs ended.';
+  static override summary = "Show a job's schedule and the results of its recent runs.";
   static override examples = ['mesoctl job show report', "mesoctl job show report --json | jq '.runs[0].exit_status'"];
   static override helpExtras = {
     next: 'mesoctl job logs JOB/RUN · mesoctl job run JOB',
     exits: '3 no such job · 5 no services',
   };
   static override baseFlags = servicesFlags;
-  static override args = { job: Args.string({ description: 'its name', required: true }) };
+  static override args = { job: Args.string({ description: 'context name', required: true }) };
   static override flags = showFlags;
 
   async run(): Promise<void> {

@@ -5,8 +5,8 @@ import { rolloutFlags, servicesFlags } from '../../cli/services/services-flags.j
 
 /** Stops a job's active runs. */
 export default class JobStop extends BaseCommand {
-  static override summary = 'End the runs of a job that live, or one of them; asks if there are several.';
-  static override description = 'A run that was stopped is not tried again. The job and its schedule stay.';
+  static override summary = 'Stop one or all active runs of a job; stopping several requires confirmation.';
+  static override description = 'Stopped runs are not retried. The job and its schedule are unchanged.';
   static override examples = [
     'mesoctl job stop report',
     'mesoctl job stop report/RUN',
@@ -15,7 +15,7 @@ export default class JobStop extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl job retry JOB · mesoctl job suspend JOB',
     exits:
-      '0 also if none lives · 1 the answer was no · 2 a question and nobody to ask · 3 no such job or run · 5 no services · 7 not over within --timeout',
+      '0 even if no run is active · 1 confirmation declined · 2 cannot prompt for confirmation · 3 no such job or run · 5 no services · 7 not stopped within --timeout',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;

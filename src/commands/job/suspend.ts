@@ -4,16 +4,16 @@ import { servicesFlags } from '../../cli/services/services-flags.js';
 
 /** Turns the schedule of a job off. */
 export default class JobSuspend extends BaseCommand {
-  static override summary = 'Keep a job from running by itself, until job resume.';
-  static override description = 'Runs that live go on, and job run still starts one.';
+  static override summary = "Suspend a job's scheduled runs until job resume.";
+  static override description = 'Active runs continue, and job run can still start new ones.';
   static override examples = ['mesoctl job suspend report'];
   static override helpExtras = {
     next: 'mesoctl job resume JOB · mesoctl job stop JOB',
-    exits: '0 also if it was so already · 3 no such job · 5 no services · 6 it has no schedule',
+    exits: '0 even if nothing changed · 3 no such job · 5 no services · 6 it has no schedule',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;
-  static override args = { job: Args.string({ description: 'its name', required: true }) };
+  static override args = { job: Args.string({ description: 'context name', required: true }) };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(JobSuspend);

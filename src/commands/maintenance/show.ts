@@ -3,10 +3,11 @@ import { queryFlags, showFlags } from '../../cli/client-flags.js';
 
 /** Shows the maintenance schedule and the state of each machine. */
 export default class MaintenanceShow extends BaseCommand {
-  static override summary = 'Show maintenance: windows, the state of each machine, and what frameworks answer.';
+  static override summary = 'Show maintenance windows, machine states and framework responses.';
   static override description = [
-    'DRAINING: in the schedule, frameworks that hold something there are asked to leave until it begins. DOWN: out of service,',
-    'its agent cannot register. Answers are kept by the leader alone and are gone with it.',
+    'DRAINING: scheduled; frameworks with resources on the machine are asked to vacate before the window starts.',
+    'DOWN: out of service; the agent cannot register. Only the leader holds the responses, so they are lost on',
+    'failover.',
   ].join('\n');
   static override examples = [
     'mesoctl maintenance show',
@@ -14,7 +15,7 @@ export default class MaintenanceShow extends BaseCommand {
   ];
   static override helpExtras = {
     next: 'mesoctl maintenance schedule AGENT · mesoctl maintenance start AGENT · mesoctl agent list',
-    exits: '0 also when nothing is scheduled · 5 no master · 7 no answer within --timeout',
+    exits: '0 even when nothing is scheduled · 5 no master · 7 no response within --timeout',
   };
   static override baseFlags = queryFlags;
   static override flags = showFlags;

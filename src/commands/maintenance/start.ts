@@ -3,8 +3,7 @@ import { changeFlags, machineArgs, queryFlags } from '../../cli/client-flags.js'
 
 /** Takes machines out of service. */
 export default class MaintenanceStart extends BaseCommand {
-  static override summary =
-    'Take scheduled machines down: agents are shut down, tasks are lost, nothing comes back yet.';
+  static override summary = 'Take scheduled machines down: agents shut down and stay out, and tasks are lost.';
   static override examples = [
     'mesoctl maintenance start node-17 --dry-run',
     'mesoctl maintenance start node-17 node-18',
@@ -14,7 +13,7 @@ export default class MaintenanceStart extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl maintenance show · mesoctl maintenance stop AGENT',
     exits:
-      '1 the answer was no · 2 a question and nobody to ask · 3 no such machine, or several · 6 not scheduled, or down · 8 outcome unknown',
+      '1 confirmation declined · 2 cannot prompt for confirmation · 3 no such machine, or ambiguous · 6 not scheduled, or down · 8 outcome unknown',
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = queryFlags;

@@ -3,12 +3,12 @@ import { machineArgs, membershipFlags, queryFlags } from '../../cli/client-flags
 
 /** Puts machines back into service. */
 export default class MaintenanceStop extends BaseCommand {
-  static override summary = 'Bring machines up again: they leave the schedule, and their agents may register.';
+  static override summary = 'End maintenance: unschedule machines and allow their agents to register.';
   static override examples = ['mesoctl maintenance stop node-17', 'mesoctl maintenance stop 10.0.0.17 10.0.0.18'];
   static override usage = 'AGENT... [flags]';
   static override helpExtras = {
     next: 'mesoctl agent list · mesoctl maintenance show',
-    exits: '3 no such machine, or several · 5 no leader · 6 it is not down · 8 outcome unknown',
+    exits: '3 no such machine, or ambiguous · 5 no leader · 6 it is not down · 8 outcome unknown',
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = queryFlags;

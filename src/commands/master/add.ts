@@ -4,21 +4,21 @@ import { Args } from '../../cli/oclif.js';
 
 /** Adds a master as a voting member. */
 export default class MasterAdd extends BaseCommand {
-  static override summary = 'Add a master that is started with --join meanwhile: it gets the log, then it votes.';
+  static override summary = 'Add a master started with --join: it replicates the log, then becomes a voter.';
   static override examples = [
-    'mesoctl master add m4=10.0.0.4:5060                  waits up to a minute for it',
+    'mesoctl master add m4=10.0.0.4:5060                  wait up to a minute for it to join',
     'mesoctl master start --name m4 --join m1:5060        on the new machine, meanwhile',
-    'mesoctl master add m4=10.0.0.4:5060 --dry-run        how many failures the cluster survives then',
+    'mesoctl master add m4=10.0.0.4:5060 --dry-run        preview the resulting fault tolerance',
   ];
   static override helpExtras = {
     next: 'mesoctl master list · mesoctl master remove NAME',
-    exits: '5 no leader · 6 it is a member already · 7 it did not come in time · 8 outcome unknown',
+    exits: '5 no leader · 6 already a member · 7 did not join in time · 8 outcome unknown',
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = patientFlags;
   static override args = {
     newcomer: Args.string({
-      description: 'NAME=HOST:PORT: its --name and the address of its --raft-port',
+      description: "NAME=HOST:PORT: the new master's --name and --raft-port address",
       required: true,
     }),
   };

@@ -4,11 +4,11 @@ import { MEMBER_COLUMNS } from '../../views/facts/member-columns.js';
 
 /** Lists the masters and how many failures they tolerate. */
 export default class MasterList extends BaseCommand {
-  static override summary = 'List masters: who leads, who votes, who is silent, how far behind, which release.';
+  static override summary = 'List masters: role, voting status, reachability, lag and version.';
   static override examples = ['mesoctl master list', 'mesoctl --master m1:5050,m2:5050,m3:5050 master list -o wide'];
   static override helpExtras = {
     next: 'mesoctl master show · mesoctl master transfer NAME · mesoctl master add NAME=HOST:PORT',
-    exits: '0 also without a leader · 5 no master · 7 no answer within --timeout',
+    exits: '0 even without a leader · 5 no master · 7 no response within --timeout',
     columns: MEMBER_COLUMNS.map(({ key }) => key),
   };
   static override baseFlags = queryFlags;

@@ -3,15 +3,15 @@ import { logFlags, queryFlags } from '../../cli/client-flags.js';
 
 /** Prints the leading master's daemon log. */
 export default class MasterLogs extends BaseCommand {
-  static override summary = 'Print the log of the master that leads; with -f go on with it.';
+  static override summary = "Print or follow the leading master's log.";
   static override description = [
-    'It shows the file of its --external-log-file. Where there is none, its log is in the journal of its machine, as that of',
-    'the other masters.',
+    'The leader serves its --external-log-file. If that is not set, and for other masters, read the journal on the',
+    "master's machine.",
   ].join('\n');
   static override examples = ['mesoctl master logs --tail 100', 'mesoctl master logs -f'];
   static override helpExtras = {
     next: 'mesoctl master list · mesoctl events',
-    exits: '3 it shows no log · 5 no master, or another one leads since · 130 Ctrl-C',
+    exits: '3 no log file · 5 no master, or the leader changed · 130 Ctrl-C',
   };
   static override baseFlags = queryFlags;
   static override flags = logFlags;

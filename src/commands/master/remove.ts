@@ -4,21 +4,21 @@ import { Args } from '../../cli/oclif.js';
 
 /** Permanently removes a master from the cluster. */
 export default class MasterRemove extends BaseCommand {
-  static override summary = 'Remove a master from the cluster, the leader too: its directory cannot come back.';
+  static override summary = 'Remove a master, even the leader; its work directory cannot be reused.';
   static override examples = [
-    'mesoctl master remove m3 --dry-run                   how many failures the cluster survives then',
+    'mesoctl master remove m3 --dry-run                   preview the resulting fault tolerance',
     'mesoctl master remove m3',
     'mesoctl master remove m3 --confirm m3                for scripts',
   ];
   static override helpExtras = {
     next: 'mesoctl master list · mesoctl master add NAME=HOST:PORT',
     exits:
-      '1 another name was typed · 2 a question and nobody to ask · 3 no such master · 5 no leader · 6 no majority would be left · 8 outcome unknown',
+      '1 confirmation did not match · 2 cannot prompt for confirmation · 3 no such master · 5 no leader · 6 quorum would be lost · 8 outcome unknown',
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = patientFlags;
   static override args = {
-    master: Args.string({ description: 'its name', required: true }),
+    master: Args.string({ description: 'context name', required: true }),
   };
   static override flags = finalFlags;
 

@@ -3,7 +3,7 @@ import { queryFlags, showFlags } from '../../cli/client-flags.js';
 
 /** Shows the leading master and the cluster's totals. */
 export default class MasterShow extends BaseCommand {
-  static override summary = 'Show the leading master and the cluster: version, term, counts, resources four ways.';
+  static override summary = 'Show the leading master and the cluster: version, term, counts and resources.';
   static override examples = [
     'mesoctl master show',
     "mesoctl master show --json | jq '.free.cpus'",
@@ -11,7 +11,7 @@ export default class MasterShow extends BaseCommand {
   ];
   static override helpExtras = {
     next: 'mesoctl agent list · mesoctl task list · mesoctl top',
-    exits: '5 no master · 7 no answer within --timeout',
+    exits: '5 no master · 7 no response within --timeout',
   };
   static override baseFlags = queryFlags;
   static override flags = showFlags;

@@ -5,19 +5,19 @@ import { MESOS_MASTER_FLAGS } from '../../daemon/config/mesos-flags.js';
 
 /** Runs a master in the foreground until it receives a signal. */
 export default class MasterStart extends BaseCommand {
-  static override summary = 'Start a master: it offers the resources of agents to frameworks.';
+  static override summary = 'Start a master, which offers agent resources to frameworks.';
   static override examples = [
     'mesoctl master start                                 on this machine, port 5050',
     'mesoctl master start --port 0 --ready-file master.json',
-    'mesoctl master start --ip 10.0.0.5                   reachable for others, who have to say who they are',
+    'mesoctl master start --ip 10.0.0.5                   accept remote clients, with authentication',
   ];
   static override helpExtras = {
     next: 'mesoctl agent join 127.0.0.1:5050 · mesoctl task launch -- echo hello',
     exits:
-      '1 cannot start now (port in use, directory locked) · 2 bad flag · 78 no restart helps (data of a newer version, damaged)',
+      '1 cannot start now (port in use, directory locked) · 2 bad flag · 78 permanent failure (data of a newer version, damaged)',
     files: {
-      '/var/lib/mesoctl/master': 'work directory of root: what must survive; locked while a master runs',
-      '~/.local/state/mesoctl/master': 'work directory of anybody else',
+      '/var/lib/mesoctl/master': 'work directory for root: persistent state; locked while a master runs',
+      '~/.local/state/mesoctl/master': 'work directory for other users',
     },
   };
   static override flags = daemonFlagsOf(MASTER_FLAGS);

@@ -4,20 +4,20 @@ import { Args } from '../../cli/oclif.js';
 
 /** Transfers leadership to another master, for example before maintenance. */
 export default class MasterTransfer extends BaseCommand {
-  static override summary = 'Hand leadership to another master: no election, and no task notices.';
+  static override summary = 'Transfer leadership to another master without an election or task disruption.';
   static override examples = [
     'mesoctl master transfer m2',
-    'mesoctl master transfer m2 --dry-run                 whether it could lead, and how far it is behind',
+    'mesoctl master transfer m2 --dry-run                 check its eligibility and replication lag',
   ];
   static override helpExtras = {
     next: 'mesoctl master list · mesoctl master show',
     exits:
-      '0 also if it leads already · 3 no such master · 5 no leader · 6 it cannot lead now · 7 it did not take over',
+      '0 even if already the leader · 3 no such master · 5 no leader · 6 it cannot lead now · 7 it did not take over',
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = queryFlags;
   static override args = {
-    master: Args.string({ description: 'its name', required: true }),
+    master: Args.string({ description: 'context name', required: true }),
   };
   static override flags = membershipFlags;
 

@@ -4,15 +4,15 @@ import { listColumnsOf } from '../../cli/list/list-columns.js';
 
 /** Lists the outstanding offers. */
 export default class OfferList extends BaseCommand {
-  static override summary = 'List offers: which framework holds what of which agent, and for how long already.';
+  static override summary = 'List outstanding offers: framework, agent, resources and age.';
   static override examples = [
-    'mesoctl offer list --sort -age                       the longest held first',
+    'mesoctl offer list --sort -age                       oldest first',
     'mesoctl offer list --filter framework=jobs',
-    'mesoctl offer list -w                                follow changes, as offer watch',
+    'mesoctl offer list -w                                follow changes, like offer watch',
   ];
   static override helpExtras = {
     next: 'mesoctl offer watch · mesoctl framework show FRAMEWORK',
-    exits: '0 also for an empty list · 5 no master · 7 no answer within --timeout',
+    exits: '0 even if the list is empty · 5 no master · 7 no response within --timeout',
     ...listColumnsOf('offers'),
   };
   static override baseFlags = queryFlags;

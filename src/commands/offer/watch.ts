@@ -4,11 +4,10 @@ import { listColumnsOf } from '../../cli/list/list-columns.js';
 
 /** A more discoverable name for `offer list --watch`. */
 export default class OfferWatch extends BaseCommand {
-  static override summary =
-    'Follow offers as they are made and end: a table on a terminal, a line each (+ -) in a pipe.';
+  static override summary = 'Watch offers: a live table on a terminal, or one line per change (+ -) in a pipe.';
   static override examples = [
     'mesoctl offer watch',
-    'mesoctl offer watch --filter framework=jobs -o json     one object a line',
+    'mesoctl offer watch --filter framework=jobs -o json     one object per line',
   ];
   static override helpExtras = {
     next: 'mesoctl offer list · mesoctl events --kind offer',

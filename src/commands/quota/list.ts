@@ -4,9 +4,9 @@ import { QUOTA_COLUMNS } from '../../cli/quota/quota-columns.js';
 
 /** Lists the quotas of roles and their usage. */
 export default class QuotaList extends BaseCommand {
-  static override summary = 'List quotas: what each role uses and is offered of its guarantees and limits.';
+  static override summary = "List quotas: each role's guarantees, limits, usage and offered resources.";
   static override description = [
-    'A quota is of a role and everything below it. USED is in use or reserved, OFFERED is held by frameworks as offers;',
+    'A quota covers a role and its descendants. USED is in use or reserved, and OFFERED is in outstanding offers;',
     'both count towards the guarantee (MET).',
   ].join('\n');
   static override examples = [
@@ -15,7 +15,7 @@ export default class QuotaList extends BaseCommand {
   ];
   static override helpExtras = {
     next: 'mesoctl quota set ROLE · mesoctl why role ROLE · mesoctl role list',
-    exits: '0 also for an empty list · 5 no master · 7 no answer within --timeout',
+    exits: '0 even if the list is empty · 5 no master · 7 no response within --timeout',
     columns: QUOTA_COLUMNS.map(({ key }) => key),
   };
   static override baseFlags = queryFlags;

@@ -4,9 +4,8 @@ import { Args } from '../../cli/oclif.js';
 
 /** Removes the quotas of roles. */
 export default class QuotaRemove extends BaseCommand {
-  static override summary =
-    'Remove the quotas of roles: nothing is guaranteed to them any more, and nothing limits them.';
-  static override description = 'Several are removed together or not at all, after a question.';
+  static override summary = 'Remove the quota guarantees and limits of roles.';
+  static override description = 'Removing multiple quotas is atomic and requires confirmation.';
   static override examples = [
     'mesoctl quota remove eng/web',
     'mesoctl quota remove eng eng/web --yes',
@@ -16,12 +15,12 @@ export default class QuotaRemove extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl quota list',
     exits:
-      '1 the answer was no · 2 a question and nobody to ask · 3 the role has no quota · 5 no leader · 6 roles below it have guarantees · 8 outcome unknown',
+      '1 confirmation declined · 2 cannot prompt for confirmation · 3 the role has no quota · 5 no leader · 6 child roles have guarantees · 8 outcome unknown',
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = queryFlags;
   static override strict = false;
-  static override args = { role: Args.string({ description: 'names of the roles', required: true }) };
+  static override args = { role: Args.string({ description: 'role names', required: true }) };
   static override flags = changeFlags;
 
   async run(): Promise<void> {

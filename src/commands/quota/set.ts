@@ -6,30 +6,30 @@ const amounts = { helpValue: 'NAME=AMOUNT,...', multiple: true, multipleNonGreed
 
 /** Sets a role's resource guarantees and limits. */
 export default class QuotaSet extends BaseCommand {
-  static override summary = 'Set what a role is guaranteed and how much it may have, together with the roles below it.';
+  static override summary = 'Set resource guarantees and limits for a role and its descendants.';
   static override description = [
-    'What is not named stays as it is; NAME=none takes one away. A role guarantees at least what the roles below it',
-    'guarantee together, and none may have more than a role above it. Tasks that run are never ended by a quota.',
+    "Omitted resources are unchanged; NAME=none removes a value. A role's guarantee must cover the sum of its",
+    "children's, and no role may exceed an ancestor's limit. Quotas never kill running tasks.",
   ].join('\n');
   static override examples = [
     'mesoctl quota set eng --guarantee cpus=8,mem=16G --limit cpus=16,mem=32G',
-    'mesoctl quota set eng/web --limit cpus=4 --dry-run   would the master take it',
-    'mesoctl quota set eng --limit mem=none               mem without a limit',
+    'mesoctl quota set eng/web --limit cpus=4 --dry-run   validate without applying',
+    'mesoctl quota set eng --limit mem=none               remove the memory limit',
   ];
   static override helpExtras = {
     next: 'mesoctl quota list · mesoctl quota remove ROLE · mesoctl why role ROLE',
-    exits: '2 no such amount · 5 no leader · 6 against other quotas, what is used or what there is · 8 outcome unknown',
+    exits: '2 invalid amount · 5 no leader · 6 conflicts with other quotas, usage or capacity · 8 outcome unknown',
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = queryFlags;
   static override args = {
-    role: Args.string({ description: 'name of the role, as eng or eng/web', required: true }),
+    role: Args.string({ description: 'role name, such as eng or eng/web', required: true }),
   };
   static override flags = {
-    guarantee: Flags.string({ summary: 'what it can always have: cpus=8,mem=16G', ...amounts }),
-    limit: Flags.string({ summary: 'the most that it can have', ...amounts }),
+    guarantee: Flags.string({ summary: 'guaranteed resources: cpus=8,mem=16G', ...amounts }),
+    limit: Flags.string({ summary: 'maximum resources', ...amounts }),
     force: Flags.boolean({
-      summary: 'also a limit below what is used, or guarantees beyond what the cluster has',
+      summary: 'allow a limit below current usage, or guarantees above cluster capacity',
       default: false,
     }),
     'dry-run': changeFlags['dry-run'],

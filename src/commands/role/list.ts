@@ -8,7 +8,7 @@ export default class RoleList extends BaseCommand {
   static override examples = ['mesoctl role list', 'mesoctl role list --sort -share -o wide'];
   static override helpExtras = {
     next: 'mesoctl framework list · mesoctl agent list',
-    exits: '0 also for an empty list · 5 no master · 7 no answer within --timeout',
+    exits: '0 even if the list is empty · 5 no master · 7 no response within --timeout',
     ...listColumnsOf('roles'),
   };
   static override baseFlags = queryFlags;

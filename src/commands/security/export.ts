@@ -3,20 +3,20 @@ import { Flags } from '../../cli/oclif.js';
 
 /** Exports the cluster's CA, to be backed up with its snapshots. */
 export default class SecurityExport extends BaseCommand {
-  static override summary = 'Write the authority of this cluster to a file, to be kept beside its snapshots.';
+  static override summary = 'Export the cluster CA to a file to store with your snapshots.';
   static override description = [
-    'A cluster that is restored from a snapshot needs no secret to start, and has a new authority then. With this file it has the old one, and whoever',
-    'trusted the old cluster trusts it. Run it on a master, as the user that the master runs as.',
+    'A cluster restored from a snapshot needs no secret to start, but generates a new CA. With this file it keeps',
+    "the old CA, so existing clients and nodes still trust it. Run this command on a master, as the master's user.",
   ].join('\n');
   static override examples = ['sudo mesoctl security export --out cluster.pem'];
   static override helpExtras = {
     next: 'mesoctl master snapshot save FILE',
     exits:
-      '2 the file is there · 3 this machine has no master of a secured cluster · 4 somebody else may read its keys',
+      '2 file exists · 3 this machine has no master of a secured cluster · 4 its keys are readable by another user',
   };
   static override flags = {
-    out: Flags.string({ summary: 'file to make, for its owner alone', helpValue: 'FILE', required: true }),
-    'work-dir': Flags.string({ summary: 'work directory of the master (default: the usual one)', helpValue: 'DIR' }),
+    out: Flags.string({ summary: 'file to create, readable only by the owner', helpValue: 'FILE', required: true }),
+    'work-dir': Flags.string({ summary: 'master work directory (default: the standard location)', helpValue: 'DIR' }),
   };
   static override baseFlags = globalFlags;
 

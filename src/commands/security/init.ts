@@ -3,18 +3,19 @@ import { Flags } from '../../cli/oclif.js';
 
 /** Creates a shared CA for masters that bootstrap a cluster together. */
 export default class SecurityInit extends BaseCommand {
-  static override summary = 'Make the authority of a new cluster, for masters that are founded together.';
+  static override summary = 'Create a CA for masters that bootstrap a new cluster together.';
   static override description = [
-    'A master that begins alone makes its own, and others get it when they join. Masters that found a cluster together with --peers need',
-    'the same one: copy the file to each, and remove the copies when all have started. Whoever has it can be a master.',
+    'A single master generates its own CA, which others receive when they join. Masters that bootstrap with --peers',
+    'must share one: copy the file to each, and delete the copies once all have started. Anyone with the file can',
+    'act as a master.',
   ].join('\n');
   static override examples = [
     'mesoctl security init --out cluster.pem',
     'mesoctl master start --ip 10.0.0.1 --name m1 --peers m1=10.0.0.1:5060,... --security-file cluster.pem',
   ];
-  static override helpExtras = { next: 'mesoctl master start --security-file FILE', exits: '2 the file is there' };
+  static override helpExtras = { next: 'mesoctl master start --security-file FILE', exits: '2 file exists' };
   static override flags = {
-    out: Flags.string({ summary: 'file to make, for its owner alone', helpValue: 'FILE', required: true }),
+    out: Flags.string({ summary: 'file to create, readable only by the owner', helpValue: 'FILE', required: true }),
   };
   static override baseFlags = globalFlags;
 

@@ -4,7 +4,7 @@ import { Args } from '../../cli/oclif.js';
 
 /** Revokes a node's certificate. */
 export default class SecurityRevoke extends BaseCommand {
-  static override summary = 'Revoke the certificate of a machine: it is cut off at once.';
+  static override summary = "Revoke a machine's certificate and disconnect it immediately.";
   static override examples = [
     'mesoctl security revoke node-17',
     'mesoctl security revoke 4c1f0b6e-7d0e-4f5e-9a52-0c5a3c1b2d3e --yes',
@@ -12,12 +12,12 @@ export default class SecurityRevoke extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl security show · mesoctl token create --join agent',
     exits:
-      '1 the answer was no · 2 a question and nobody to ask · 3 no such node · 4 that takes an admin · 5 no leader · 8 outcome unknown',
+      '1 confirmation declined · 2 cannot prompt for confirmation · 3 no such node · 4 admin required · 5 no leader · 8 outcome unknown',
   };
   static override changes = true as const;
   static override baseFlags = queryFlags;
   static override args = {
-    node: Args.string({ description: 'its hostname, AgentID or id in "security show"', required: true }),
+    node: Args.string({ description: 'hostname, agent ID, or node ID from "security show"', required: true }),
   };
   static override flags = questionFlags;
 

@@ -4,32 +4,32 @@ import { Flags } from '../../cli/oclif.js';
 
 /** Rotates the cluster's CA. */
 export default class SecurityRotate extends BaseCommand {
-  static override summary =
-    'Give a cluster a new authority, in place: nodes get new certificates and no connection ends.';
+  static override summary = 'Rotate the cluster CA and node certificates without dropping connections.';
   static override description = [
-    'Both authorities count until --finish. Nodes that are away for longer join again with a new token; join tokens end with the authority that',
-    'they name. Logins and other clients go on: the old authority vouches for the new one, for as long as its own certificate is valid. If others may',
-    'know its key, say --distrust: whoever knows only the old one is refused then.',
+    'Both CAs are trusted until --finish. Nodes still offline by then must rejoin with a new token; join tokens',
+    'expire with their CA. Logins and other clients keep working, because the old CA cross-signs the new one until',
+    'its own certificate expires. If the old key may be compromised, use --distrust: clients that trust only the',
+    'old CA can then no longer connect.',
   ].join('\n');
   static override examples = [
     'mesoctl security rotate --wait',
-    'mesoctl security rotate --finish                      the old one counts no more',
-    'mesoctl security rotate --wait --distrust             clients must be told of the new one',
+    'mesoctl security rotate --finish                      stop trusting the old CA',
+    'mesoctl security rotate --wait --distrust             clients must be given the new CA',
   ];
   static override helpExtras = {
     next: 'mesoctl security show',
-    exits: '4 that takes an admin · 5 no leader · 6 the cluster is open · 7 some nodes did not hear of it in time',
+    exits: '4 admin required · 5 no leader · 6 the cluster is open · 7 some nodes were not updated in time',
   };
   static override changes = true as const;
   static override baseFlags = patientFlags;
   static override flags = {
-    wait: Flags.boolean({ summary: 'until all connected nodes know the new one', default: false }),
+    wait: Flags.boolean({ summary: 'wait until all connected nodes have the new CA', default: false }),
     finish: Flags.boolean({
-      summary: 'old authorities count no more',
+      summary: 'stop trusting old CAs',
       default: false,
       exclusive: ['wait', 'distrust'],
     }),
-    distrust: Flags.boolean({ summary: 'the old one does not vouch for the new one to clients', default: false }),
+    distrust: Flags.boolean({ summary: 'do not cross-sign the new CA with the old CA', default: false }),
   };
 
   async run(): Promise<void> {

@@ -3,15 +3,14 @@ import { queryFlags, showFlags } from '../../cli/client-flags.js';
 
 /** Shows the cluster's CAs and node certificates. */
 export default class SecurityShow extends BaseCommand {
-  static override summary =
-    'Show the authorities and nodes of a secured cluster, and who still comes without TLS or credentials.';
+  static override summary = 'Show a secured cluster: CAs, nodes, and clients without TLS or credentials.';
   static override examples = [
     'mesoctl security show',
-    'mesoctl security show -o name                         the SHA-256 of its authorities, newest first',
+    'mesoctl security show -o name                         SHA-256 fingerprints of the CAs, newest first',
   ];
   static override helpExtras = {
     next: 'mesoctl security rotate · mesoctl security revoke NODE',
-    exits: '4 that takes an admin · 5 no master · 6 the cluster is open',
+    exits: '4 admin required · 5 no master · 6 the cluster is open',
   };
   static override baseFlags = queryFlags;
   static override flags = showFlags;

@@ -4,36 +4,36 @@ import { Flags } from '../../cli/oclif.js';
 
 /** Runs the app and job scheduler as a standalone process. */
 export default class ServicesStart extends BaseCommand {
-  static override summary = 'Run the scheduler of apps and jobs by hand. Masters usually do it themselves.';
+  static override summary = 'Start the app and job scheduler manually. Masters normally run it automatically.';
   static override description = [
-    'Of all that run in a cluster one schedules, and the others pass requests on to it. When it ends, another one takes over; tasks do',
-    'not notice.',
+    'One scheduler per cluster is active, and the others forward requests to it. If it exits, another takes over',
+    'without affecting tasks.',
   ].join('\n');
   static override examples = [
-    'mesoctl services start                          for the cluster of this machine, port 8080',
+    'mesoctl services start                          for the local cluster, on port 8080',
     'mesoctl services start --master m1:5050,m2:5050 --listen 127.0.0.1:8081',
   ];
   static override helpExtras = {
     next: 'curl http://127.0.0.1:8080/v2/apps',
-    exits: '1 the port is in use · 2 others could reach the address · 4 you may not',
+    exits: '1 the port is in use · 2 the address is reachable from other machines · 4 permission denied',
   };
   static override changes = true as const;
   static override flags = {
     ...clusterFlags,
-    listen: Flags.string({ summary: 'where its API is', helpValue: 'IP:PORT', default: '127.0.0.1:8080' }),
+    listen: Flags.string({ summary: 'API listen address', helpValue: 'IP:PORT', default: '127.0.0.1:8080' }),
     'dns-port': Flags.integer({
-      summary: 'answer DNS on this port of the same address, to anybody',
+      summary: 'serve DNS on this port of the same address, without authentication',
       helpValue: 'PORT',
       min: 0,
       max: 65535,
     }),
-    insecure: Flags.boolean({ summary: 'also where others of the network can connect, in clear', default: false }),
+    insecure: Flags.boolean({ summary: 'allow plaintext on an address that other machines can reach', default: false }),
     user: Flags.string({
-      summary: 'user of tasks that name none (nobody, or you if you are not root)',
+      summary: 'default task user (nobody, or your user if you are not root)',
       helpValue: 'USER',
     }),
     'task-launch-timeout': Flags.string({
-      summary: 'time that a task may take to start; download progress restarts it',
+      summary: 'time limit for a task to start; download progress resets it',
       helpValue: 'DURATION',
       default: '5mins',
     }),

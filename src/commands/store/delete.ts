@@ -5,8 +5,10 @@ import { keyArgs, revisionFlag } from '../../cli/store/store-flags.js';
 /** Deletes keys from the masters' key-value store. */
 export default class StoreDelete extends BaseCommand {
   static override summary = 'Delete keys and their values.';
-  static override description =
-    'Several are deleted together or not at all, after a question. So are those of "services", where apps and jobs are kept.';
+  static override description = [
+    'Deleting multiple keys is atomic and requires confirmation. Confirmation is also required in "services", which stores',
+    'apps and jobs.',
+  ].join('\n');
   static override examples = [
     'mesoctl store delete chronos job/report',
     'mesoctl store delete chronos job/report --if-revision 41',
@@ -16,7 +18,7 @@ export default class StoreDelete extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl store list NAMESPACE',
     exits:
-      "1 the answer was no · 3 no such key · 4 the namespace is somebody else's · 5 no leader · 6 another revision · 7 too many writes · 8 outcome unknown",
+      '1 confirmation declined · 3 no such key · 4 the namespace belongs to another principal · 5 no leader · 6 revision mismatch · 7 too many writes · 8 outcome unknown',
   };
   static override changes = true as const;
   static override baseFlags = queryFlags;

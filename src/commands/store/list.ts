@@ -5,14 +5,14 @@ import { namespaceArgs } from '../../cli/store/store-flags.js';
 
 /** Lists the keys of a namespace in the masters' key-value store. */
 export default class StoreList extends BaseCommand {
-  static override summary = 'List the keys that a framework keeps in the masters, with their revisions.';
+  static override summary = 'List the keys that a framework stores on the masters, with their revisions.';
   static override examples = ['mesoctl store list chronos', 'mesoctl store list chronos job/ -o name'];
   static override helpExtras = {
     next: 'mesoctl store show NAMESPACE KEY',
-    exits: "0 also for an empty list · 4 the namespace is somebody else's · 5 no leader",
+    exits: '0 even if the list is empty · 4 the namespace belongs to another principal · 5 no leader',
   };
   static override baseFlags = queryFlags;
-  static override args = { ...namespaceArgs, prefix: Args.string({ description: 'only keys that begin with it' }) };
+  static override args = { ...namespaceArgs, prefix: Args.string({ description: 'list only keys with this prefix' }) };
   static override flags = showFlags;
 
   async run(): Promise<void> {

@@ -4,17 +4,18 @@ import { keyArgs, revisionFlag } from '../../cli/store/store-flags.js';
 
 /** Stores stdin as the value of a key. */
 export default class StoreSet extends BaseCommand {
-  static override summary = 'Give a key what stdin holds as its value, byte for byte: 256 KiB at most.';
-  static override description = 'The namespace "services", where apps and jobs are kept, is changed after a question.';
+  static override summary = 'Set a key to the raw bytes from stdin, up to 256 KiB.';
+  static override description =
+    'Writing to the "services" namespace, which stores apps and jobs, requires confirmation.';
   static override examples = [
     'mesoctl store set chronos job/report < report.json',
-    'mesoctl store set chronos job/report --if-revision 41 < report.json   unless it has changed since',
-    'hostname | mesoctl store set mine first --if-revision 0               unless it is there',
+    'mesoctl store set chronos job/report --if-revision 41 < report.json   only if unchanged',
+    'hostname | mesoctl store set mine first --if-revision 0               only if the key does not exist',
   ];
   static override helpExtras = {
     next: 'mesoctl store show NAMESPACE KEY',
     exits:
-      "1 the answer was no · 4 the namespace is somebody else's · 5 no leader · 6 another revision, or the store is full · 7 too many writes · 8 outcome unknown",
+      '1 confirmation declined · 4 the namespace belongs to another principal · 5 no leader · 6 revision mismatch, or the store is full · 7 too many writes · 8 outcome unknown',
   };
   static override changes = true as const;
   static override baseFlags = queryFlags;

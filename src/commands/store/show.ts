@@ -4,15 +4,16 @@ import { keyArgs } from '../../cli/store/store-flags.js';
 
 /** Prints the value of a key. */
 export default class StoreShow extends BaseCommand {
-  static override summary = 'Print the value of a key, byte for byte.';
-  static override description = 'A terminal gets text only. --json has the value as base64, and its revision.';
+  static override summary = 'Print the raw value of a key.';
+  static override description =
+    'Binary values are not printed to a terminal. --json prints the base64-encoded value and its revision.';
   static override examples = [
     'mesoctl store show chronos job/report > report.json',
     'mesoctl store show chronos job/report --json',
   ];
   static override helpExtras = {
     next: 'mesoctl store set NAMESPACE KEY --if-revision N',
-    exits: "2 no text, on a terminal · 3 no such key · 4 the namespace is somebody else's · 5 no leader",
+    exits: '2 binary value on a terminal · 3 no such key · 4 the namespace belongs to another principal · 5 no leader',
   };
   static override baseFlags = queryFlags;
   static override args = keyArgs;

@@ -4,24 +4,23 @@ import { Args, Flags } from '../../cli/oclif.js';
 
 /** Attaches to a running task's terminal. */
 export default class TaskAttach extends BaseCommand {
-  static override summary = 'Use the terminal of a running task that has one, as if it ran here.';
+  static override summary = 'Attach to the terminal of a running task.';
   static override description = [
-    'For tasks launched with "task launch -i" or "-t", or with container.tty_info. Others can watch at the same time, one can',
-    'type. Ctrl-p Ctrl-q leaves the task running; Ctrl-C goes to it.',
+    'Requires a task launched with "task launch -i" or "-t", or with container.tty_info. Multiple clients can',
+    'watch, but only one can type. Ctrl-p Ctrl-q detaches and leaves the task running; Ctrl-C is sent to the task.',
   ].join('\n');
-  static override examples = ['mesoctl task attach console', 'mesoctl task attach console --no-stdin     only watch'];
+  static override examples = ['mesoctl task attach console', 'mesoctl task attach console --no-stdin     output only'];
   static override helpExtras = {
     next: 'mesoctl task exec -it TASK -- sh',
-    exits:
-      "the task's own · 0 left before its end · 3 no such task, or several · 6 it has no terminal, or does not run",
+    exits: "the task's exit status · 0 detached · 3 no such task, or ambiguous · 6 no terminal, or not running",
   };
   static override changes = 'unless --no-stdin' as const;
   static override baseFlags = queryFlags;
   static override args = {
-    task: Args.string({ description: 'id or name, or a beginning or end of the id', required: true }),
+    task: Args.string({ description: 'task name, ID, or ID prefix or suffix', required: true }),
   };
   static override flags = {
-    'no-stdin': Flags.boolean({ summary: 'only watch; somebody else may type' }),
+    'no-stdin': Flags.boolean({ summary: 'attach to output only, leaving stdin free for another client' }),
     framework: Flags.string({ summary: 'the framework that the task belongs to', helpValue: 'FRAMEWORK' }),
   };
 

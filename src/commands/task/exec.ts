@@ -5,10 +5,11 @@ import { Args, Flags } from '../../cli/oclif.js';
 
 /** Runs a command inside a running task's container. */
 export default class TaskExec extends BaseCommand {
-  static override summary = 'Run a command inside a running task: a shell, a look at its files, a tool.';
+  static override summary = 'Run a command in a running task.';
   static override description = [
-    'It has the namespaces, limits, user, environment and directory of the task, and ends with it. Words after -- are taken',
-    'as in task launch. Ctrl-C goes to the command. Ctrl-p Ctrl-q leaves; what ran for you is ended then, the task goes on.',
+    "The command shares the task's namespaces, limits, user, environment and directory, and terminates with the",
+    'task. Arguments after -- work as in task launch. Ctrl-C is sent to the command. Ctrl-p Ctrl-q disconnects and',
+    'terminates the command; the task keeps running.',
   ].join('\n');
   static override examples = [
     'mesoctl task exec -it web -- sh',
@@ -19,17 +20,17 @@ export default class TaskExec extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl task logs -f TASK',
     exits:
-      "the command's own · 128+n ended by signal n · 3 no such task, or several · 5 its agent is unreachable · 6 it does not run · 125 could not be run",
+      "the command's exit status · 128+n killed by signal n · 3 no such task, or ambiguous · 5 its agent is unreachable · 6 not running · 125 could not be run",
   };
   static override changes = true as const;
   static override baseFlags = queryFlags;
   static override strict = false;
   static override args = {
-    task: Args.string({ description: 'id or name, or a beginning or end of the id', required: true }),
+    task: Args.string({ description: 'task name, ID, or ID prefix or suffix', required: true }),
   };
   static override flags = {
-    interactive: Flags.boolean({ char: 'i', summary: 'pass on what is typed or piped in' }),
-    tty: Flags.boolean({ char: 't', summary: 'give the command a terminal' }),
+    interactive: Flags.boolean({ char: 'i', summary: 'pass stdin to the command' }),
+    tty: Flags.boolean({ char: 't', summary: 'allocate a terminal for the command' }),
     user: Flags.string({
       char: 'u',
       summary: "run as this user instead of the task's; in an image NAME|UID[:GROUP]",

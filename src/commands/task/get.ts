@@ -6,35 +6,35 @@ import { Args, Flags } from '../../cli/oclif.js';
 export default class TaskGet extends BaseCommand {
   static override summary = 'Copy files and directories from the sandbox of a task to this machine.';
   static override description = [
-    'A file is copied as long as it is when its turn comes, and gets its name here when it is whole. If the agent goes',
-    'away, it is waited for as long as --timeout says, then the copy goes on where it was. In directories links to files are',
-    'copied as these files; links to directories, pipes and sockets are left out, which is said.',
+    'Each file is copied up to its size when its transfer starts, and gets its final name once complete. If the',
+    'agent disconnects, waits up to --timeout and resumes. Within directories, symlinks to files are followed;',
+    'directory symlinks, pipes and sockets are skipped and reported.',
   ].join('\n');
   static override examples = [
     'mesoctl task get train.7f3a model.bin',
     'mesoctl task get train.7f3a checkpoints stdout -o results/',
     'mesoctl task get train.7f3a model.bin -o - | sha256sum',
-    'mesoctl task get train.7f3a . -o train               all of it',
+    'mesoctl task get train.7f3a . -o train               copy the whole sandbox',
   ];
   static override usage = 'TASK PATH... [flags]';
   static override helpExtras = {
     next: 'mesoctl task files TASK',
     exits:
-      '3 no such task, no sandbox any more, or no such file · 5 no master, or its agent is unreachable · 6 something of that name is here',
+      '3 no such task, sandbox deleted, or no such file · 5 no master, or its agent is unreachable · 6 destination exists',
   };
   static override baseFlags = queryFlags;
   static override strict = false;
   static override args = {
-    task: Args.string({ description: 'id or name, or a beginning or end of the id', required: true }),
-    path: Args.string({ description: 'files and directories below the sandbox', required: true }),
+    task: Args.string({ description: 'task name, ID, or ID prefix or suffix', required: true }),
+    path: Args.string({ description: 'files and directories in the sandbox', required: true }),
   };
   static override flags = {
     output: Flags.string({
       char: 'o',
-      summary: 'file or directory to make; - is stdout (default: here)',
+      summary: 'destination file or directory; - for stdout (default: current directory)',
       helpValue: 'PATH',
     }),
-    force: Flags.boolean({ summary: 'replace files that are there', default: false }),
+    force: Flags.boolean({ summary: 'overwrite existing files', default: false }),
     framework: Flags.string({ summary: 'the framework that the task belongs to', helpValue: 'FRAMEWORK' }),
   };
 

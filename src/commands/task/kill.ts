@@ -5,12 +5,12 @@ import { Args, Flags } from '../../cli/oclif.js';
 
 /** Kills tasks of any framework. */
 export default class TaskKill extends BaseCommand {
-  static override summary = 'Kill tasks of any framework, and wait until they have ended.';
+  static override summary = 'Kill tasks of any framework, and wait for them to terminate.';
   static override description = [
-    'Each is asked to end (SIGTERM) and made to after its grace period; its framework hears of it as of any other end.',
-    'A single task typed by name is killed at once; several, one by a part of its id, or those that fit --filter, are listed',
-    'and asked about. Ids from stdin, one a line, must be whole.',
-    'Where nobody can answer, --yes is needed. The framework of a task of "task launch --detach" ends with the task.',
+    'Sends SIGTERM, then kills the task after its grace period; the framework receives a normal status update. A',
+    'single task given by name is killed immediately. Multiple tasks, a partial ID or --filter require',
+    'confirmation, or --yes in non-interactive use. Stdin must contain full IDs, one per line. A framework created',
+    'by "task launch --detach" is removed with its task.',
   ].join('\n');
   static override examples = [
     'mesoctl task kill web.7f3a',
@@ -22,22 +22,22 @@ export default class TaskKill extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl task list --filter state=KILLING',
     exits:
-      '1 the answer was no · 2 a question and nobody to ask · 3 no such task, or several · 7 still running at --timeout · 8 outcome unknown',
+      '1 confirmation declined · 2 cannot prompt for confirmation · 3 no such task, or ambiguous · 7 still running at --timeout · 8 outcome unknown',
     fields: listColumnsOf('tasks').fields,
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = queryFlags;
   static override strict = false;
   static override args = {
-    task: Args.string({ description: 'ids or names, or beginnings or ends of ids; - reads them from stdin' }),
+    task: Args.string({ description: 'task names, IDs, or ID prefixes or suffixes; - reads IDs from stdin' }),
   };
   static override flags = {
     ...changeFlags,
-    filter: Flags.string({ summary: 'all live tasks that fit, as in task list', helpValue: 'FILTER' }),
-    framework: Flags.string({ summary: 'the framework that they belong to', helpValue: 'FRAMEWORK' }),
-    'no-wait': Flags.boolean({ summary: 'return when the tasks have been told' }),
+    filter: Flags.string({ summary: 'kill all active tasks that match, as in task list', helpValue: 'FILTER' }),
+    framework: Flags.string({ summary: 'the framework that the tasks belong to', helpValue: 'FRAMEWORK' }),
+    'no-wait': Flags.boolean({ summary: 'return once the kill requests are sent' }),
     timeout: Flags.string({
-      summary: 'how long to wait for the end (1 minute)',
+      summary: 'how long to wait for termination (1 minute)',
       helpValue: 'DURATION',
       default: '1mins',
       helpGroup: 'GLOBAL',

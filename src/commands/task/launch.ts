@@ -6,11 +6,11 @@ import { Flags } from '../../cli/oclif.js';
 
 /** Runs tasks on the cluster, in the foreground by default. */
 export default class TaskLaunch extends BaseCommand {
-  static override summary = 'Run a command as a task of the cluster, show its output, exit as it does.';
+  static override summary = 'Run a command as a task, print its output, and exit with its status.';
   static override description = [
-    'Several words after -- are a program and its arguments, as they are. A single word with blanks is a command line',
-    'for sh. Ctrl-C kills the task and waits for it; a second Ctrl-C leaves at once.',
-    'With --image the words bypass its ENTRYPOINT, unless you add --args.',
+    'Multiple arguments after -- are executed directly. A single argument that contains spaces is run by sh. Ctrl-C',
+    'kills the task and waits for it; a second Ctrl-C exits immediately. With --image, the arguments bypass the',
+    "image's ENTRYPOINT unless you add --args.",
   ].join('\n');
   static override examples = [
     'mesoctl task launch -- echo hello',
@@ -27,7 +27,7 @@ export default class TaskLaunch extends BaseCommand {
   static override usage = '[flags] -- COMMAND [ARG...]';
   static override helpExtras = {
     exits:
-      "the task's own · 128+n ended by signal n · 125 could not be run · 5 no master · 7 no agent fits within --timeout",
+      "the task's exit status · 128+n killed by signal n · 125 could not be run · 5 no master · 7 no agent fits within --timeout",
   };
   static override changes = true as const;
   static override baseFlags = clientFlags;
@@ -35,25 +35,25 @@ export default class TaskLaunch extends BaseCommand {
     ...taskFlags,
     file: Flags.string({
       char: 'f',
-      summary: 'a task, a list of tasks or a group, as mesos-execute has them; JSON or YAML, - for stdin',
+      summary: 'task, task list or task group in mesos-execute format; JSON or YAML, - for stdin',
       helpValue: 'FILE',
     }),
-    role: Flags.string({ summary: 'role whose resources it uses (*)', helpValue: 'ROLE', default: '*' }),
-    gpus: Flags.integer({ summary: 'GPUs that it has to itself', helpValue: 'N', min: 1, max: 1000 }),
+    role: Flags.string({ summary: 'role to allocate resources from (*)', helpValue: 'ROLE', default: '*' }),
+    gpus: Flags.integer({ summary: 'number of dedicated GPUs', helpValue: 'N', min: 1, max: 1000 }),
     revocable: Flags.boolean({
-      summary: 'cpus and memory that agents only lend: the task is ended when others need them',
+      summary: 'use revocable CPU and memory; the task is killed if they are reclaimed',
     }),
     instances: Flags.integer({
-      summary: 'launch it N times, as NAME.1 to NAME.N; MESOCTL_INSTANCE tells each its number',
+      summary: 'launch N copies, NAME.1 to NAME.N, each with its number in MESOCTL_INSTANCE',
       helpValue: 'N',
       min: 1,
       max: 100,
     }),
-    detach: Flags.boolean({ char: 'd', summary: 'leave once it runs; prints its id' }),
-    interactive: Flags.boolean({ char: 'i', summary: 'pass on what is typed or piped in' }),
-    tty: Flags.boolean({ char: 't', summary: 'give it a terminal; with -d for task attach' }),
+    detach: Flags.boolean({ char: 'd', summary: 'print the task ID and exit once the task is running' }),
+    interactive: Flags.boolean({ char: 'i', summary: 'pass stdin to the command' }),
+    tty: Flags.boolean({ char: 't', summary: 'allocate a terminal; combine with -d for task attach' }),
     timeout: Flags.string({
-      summary: 'how long to wait for an agent that fits',
+      summary: 'how long to wait for a suitable agent',
       helpValue: 'DURATION',
       default: '5mins',
     }),

@@ -14,7 +14,7 @@ export default class TaskList extends BaseCommand {
   ];
   static override helpExtras = {
     next: 'mesoctl task show TASK · mesoctl task logs TASK',
-    exits: '0 also for an empty list · 5 no master · 7 no answer within --timeout',
+    exits: '0 even if the list is empty · 5 no master · 7 no response within --timeout',
     ...listColumnsOf('tasks'),
   };
   static override baseFlags = queryFlags;

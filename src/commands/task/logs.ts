@@ -4,10 +4,11 @@ import { Args, Flags } from '../../cli/oclif.js';
 
 /** Prints a task's output. */
 export default class TaskLogs extends BaseCommand {
-  static override summary = "Print a task's stdout or stderr, while it runs and after it, from its agent.";
+  static override summary = 'Print the stdout or stderr of a running or finished task.';
   static override description = [
-    'stdout, unless --stderr is given; with both flags each goes to its own stream. With -f it follows over rotations and',
-    'restarts of the agent until the task has ended. A sandbox is kept for a while after the task.',
+    'Reads stdout from the agent unless --stderr is given; with both flags, each goes to the matching stream. With',
+    '-f, follows across log rotations and agent restarts until the task exits. The sandbox is retained for a',
+    'limited time afterwards.',
   ].join('\n');
   static override examples = [
     'mesoctl task logs web.7f3a',
@@ -16,18 +17,18 @@ export default class TaskLogs extends BaseCommand {
   ];
   static override helpExtras = {
     next: 'mesoctl task show TASK',
-    exits: '3 no such task, or no sandbox any more · 5 no master, or its agent is unreachable · 130 Ctrl-C',
+    exits: '3 no such task, or sandbox deleted · 5 no master, or its agent is unreachable · 130 Ctrl-C',
   };
   static override baseFlags = queryFlags;
   static override args = {
-    task: Args.string({ description: 'id or name, or a beginning or end of the id', required: true }),
+    task: Args.string({ description: 'task name, ID, or ID prefix or suffix', required: true }),
   };
   static override flags = {
-    follow: Flags.boolean({ char: 'f', summary: 'go on with what it writes, until it ends' }),
-    stdout: Flags.boolean({ summary: 'what it wrote to stdout (default)' }),
-    stderr: Flags.boolean({ summary: 'what it wrote to stderr' }),
-    tail: Flags.integer({ char: 'n', summary: 'begin with the last N lines', helpValue: 'N', min: 0 }),
-    framework: Flags.string({ summary: 'the framework that it belongs to', helpValue: 'FRAMEWORK' }),
+    follow: Flags.boolean({ char: 'f', summary: 'stream the logs until it exits' }),
+    stdout: Flags.boolean({ summary: 'print stdout (default)' }),
+    stderr: Flags.boolean({ summary: 'print stderr' }),
+    tail: Flags.integer({ char: 'n', summary: 'start with the last N lines', helpValue: 'N', min: 0 }),
+    framework: Flags.string({ summary: 'the framework that the task belongs to', helpValue: 'FRAMEWORK' }),
   };
 
   async run(): Promise<void> {

@@ -4,10 +4,11 @@ import { Args, Flags } from '../../cli/oclif.js';
 
 /** Changes a running task's CPUs and memory. */
 export default class TaskResize extends BaseCommand {
-  static override summary = 'Change the cpus and the memory of a running task.';
+  static override summary = 'Change the CPU and memory of a running task.';
   static override description = [
-    'The task runs on. What it gets more must be there on its agent: offers that hold it are taken back, tasks are not touched.',
-    'Less memory than it uses is refused. Its framework hears of the new size by a status update.',
+    'The task keeps running. Additional resources must be available on its agent: offers that hold them are',
+    'rescinded, and other tasks are unaffected. Memory cannot be set below current usage. The framework receives',
+    'the new size in a status update.',
   ].join('\n');
   static override examples = [
     'mesoctl task resize web.7f3a --mem 2G',
@@ -17,18 +18,18 @@ export default class TaskResize extends BaseCommand {
   static override usage = 'TASK [--cpus N] [--mem SIZE] [flags]';
   static override helpExtras = {
     next: 'mesoctl task show TASK',
-    exits: '3 no such task, or several · 6 there is no room, or its memory is in use · 8 outcome unknown',
+    exits: '3 no such task, or ambiguous · 6 insufficient resources, or its memory is in use · 8 outcome unknown',
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = patientFlags;
   static override args = {
-    task: Args.string({ description: 'id or name, or a beginning or end of the id', required: true }),
+    task: Args.string({ description: 'task name, ID, or ID prefix or suffix', required: true }),
   };
   static override flags = {
-    cpus: Flags.string({ summary: 'cores that it has from then on', helpValue: 'N' }),
-    mem: Flags.string({ summary: 'memory that it has from then on: 512, 512M, 2G', helpValue: 'SIZE' }),
-    framework: Flags.string({ summary: 'the framework that it belongs to', helpValue: 'FRAMEWORK' }),
-    'dry-run': Flags.boolean({ summary: 'let the master judge it, do nothing', default: false }),
+    cpus: Flags.string({ summary: 'new number of CPU cores', helpValue: 'N' }),
+    mem: Flags.string({ summary: 'new memory size: 512, 512M, 2G', helpValue: 'SIZE' }),
+    framework: Flags.string({ summary: 'the framework that the task belongs to', helpValue: 'FRAMEWORK' }),
+    'dry-run': Flags.boolean({ summary: 'validate on the master without applying', default: false }),
   };
 
   async run(): Promise<void> {

@@ -4,23 +4,23 @@ import { Args, Flags } from '../../cli/oclif.js';
 
 /** Shows the details of a task. */
 export default class TaskShow extends BaseCommand {
-  static override summary = 'Show a task: its state and why, what it was given, every status it had.';
+  static override summary = 'Show a task: state and reason, resources and status history.';
   static override examples = [
     'mesoctl task show web.7f3a',
-    'mesoctl task show 7f3a                               any beginning or end that only one has',
+    'mesoctl task show 7f3a                               by unique ID prefix or suffix',
     "mesoctl task show web.7f3a --json | jq '.statuses[-1]'",
   ];
   static override helpExtras = {
     next: 'mesoctl task logs TASK · mesoctl task kill TASK · mesoctl agent show AGENT',
-    exits: '3 no such task, or several · 5 no master',
+    exits: '3 no such task, or ambiguous · 5 no master',
   };
   static override baseFlags = queryFlags;
   static override args = {
-    task: Args.string({ description: 'id or name, or a beginning or end of the id', required: true }),
+    task: Args.string({ description: 'task name, ID, or ID prefix or suffix', required: true }),
   };
   static override flags = {
     ...showFlags,
-    framework: Flags.string({ summary: 'the framework that it belongs to', helpValue: 'FRAMEWORK' }),
+    framework: Flags.string({ summary: 'the framework that the task belongs to', helpValue: 'FRAMEWORK' }),
   };
 
   async run(): Promise<void> {

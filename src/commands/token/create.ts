@@ -5,34 +5,34 @@ import { Flags } from '../../cli/oclif.js';
 
 /** Creates an access token or a join token. */
 export default class TokenCreate extends BaseCommand {
-  static override summary = 'Create a token: for a user, or to let machines join a secured cluster.';
+  static override summary = 'Create a user token or a join token for a secured cluster.';
   static override description = [
-    'stdout gets the token alone, stderr the command to paste. It is shown this once; the cluster keeps a digest. A token for masters holds the',
-    'keys of the cluster: by default it lasts an hour and one use.',
+    'Prints the token to stdout and a ready-to-use command to stderr. The token is shown only once; the cluster',
+    "stores a digest. A master token contains the cluster's keys, so it defaults to one hour and one use.",
   ].join('\n');
   static override examples = [
-    'mesoctl token create --join agent                     for 24 hours, as many machines as you like',
+    'mesoctl token create --join agent                     valid for 24 hours, unlimited uses',
     'mesoctl token create --join master',
-    'mesoctl token create                                  one more for yourself, for 90 days',
+    'mesoctl token create                                  for your own user, valid for 90 days',
     'mesoctl token create --user ci --ttl never >ci.token',
   ];
   static override helpExtras = {
     next: 'mesoctl agent join HOST:PORT --token TOKEN · mesoctl token list · mesoctl token delete ID',
-    exits: '3 no such user · 4 that takes an admin · 5 no leader · 6 the cluster is open',
+    exits: '3 no such user · 4 admin required · 5 no leader · 6 the cluster is open',
   };
   static override changes = true as const;
   static override baseFlags = queryFlags;
   static override flags = {
-    join: Flags.option({ summary: 'lets such machines join', options: ['agent', 'master'] as const })(),
-    user: Flags.string({ summary: 'for this user (default: yourself)', helpValue: 'USER' }),
+    join: Flags.option({ summary: 'create a join token for this node type', options: ['agent', 'master'] as const })(),
+    user: Flags.string({ summary: 'user to create the token for (default: you)', helpValue: 'USER' }),
     ...driverFlag,
     ttl: Flags.string({
-      summary: 'how long it counts, or never (default 90days; agents 24hrs, masters 1hrs)',
+      summary: 'time until expiry, or never (default 90days; agents 24hrs, masters 1hrs)',
       helpValue: 'DURATION',
     }),
-    uses: Flags.integer({ summary: 'how many machines may use it; 0: any number', helpValue: 'N', min: 0 }),
+    uses: Flags.integer({ summary: 'maximum number of joins; 0 for unlimited', helpValue: 'N', min: 0 }),
     replace: Flags.string({
-      summary: 'the machine that joins may take the place of this agent',
+      summary: 'allow the joining machine to replace this agent',
       helpValue: 'AGENT_ID',
     }),
   };

@@ -4,7 +4,7 @@ import { Args } from '../../cli/oclif.js';
 
 /** Revokes tokens. */
 export default class TokenDelete extends BaseCommand {
-  static override summary = 'Delete tokens: whoever has them is nobody from now on.';
+  static override summary = 'Delete tokens, revoking their access immediately.';
   static override examples = [
     'mesoctl token delete a1b2c3d4e5',
     'mesoctl token list --user ann -o name | xargs mesoctl token delete',
@@ -12,12 +12,12 @@ export default class TokenDelete extends BaseCommand {
   static override usage = 'ID... [flags]';
   static override helpExtras = {
     next: 'mesoctl token list',
-    exits: "3 no such token · 4 it is another user's, and you are no admin · 5 no leader · 8 outcome unknown",
+    exits: "3 no such token · 4 admin required for another user's token · 5 no leader · 8 outcome unknown",
   };
   static override changes = true as const;
   static override baseFlags = queryFlags;
   static override strict = false;
-  static override args = { token: Args.string({ description: 'ids, as "token list" shows them', required: true }) };
+  static override args = { token: Args.string({ description: 'token IDs from "token list"', required: true }) };
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(TokenDelete);

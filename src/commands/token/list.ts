@@ -4,16 +4,16 @@ import { Flags } from '../../cli/oclif.js';
 
 /** Lists the valid tokens. */
 export default class TokenList extends BaseCommand {
-  static override summary = 'List tokens: your own, or as an admin all of them. Secrets are never shown.';
+  static override summary = 'List your tokens, or all tokens if you are an admin. Secrets are never shown.';
   static override examples = ['mesoctl token list', 'mesoctl token list --user ann'];
   static override helpExtras = {
     next: 'mesoctl token delete ID · mesoctl token create',
-    exits: '0 also for an empty list · 5 no master · 6 the cluster is open',
+    exits: '0 even if the list is empty · 5 no master · 6 the cluster is open',
   };
   static override baseFlags = queryFlags;
   static override flags = {
     ...showFlags,
-    user: Flags.string({ summary: 'only those of this user', helpValue: 'USER' }),
+    user: Flags.string({ summary: "list only this user's tokens", helpValue: 'USER' }),
   };
 
   async run(): Promise<void> {

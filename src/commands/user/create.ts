@@ -5,19 +5,20 @@ import { Flags } from '../../cli/oclif.js';
 
 /** Creates a user account and its first token. */
 export default class UserCreate extends BaseCommand {
-  static override summary = 'Create a user of a secured cluster, with a first token.';
+  static override summary = 'Create a user and an initial token in a secured cluster.';
   static override description = [
-    'view: sees everything. operate: launches, kills, drains, too. admin: users, tokens, masters and certificates, too. framework: registers',
-    'and runs tasks, and sees what is its own. stdout gets the token, and nothing else.',
+    'Levels: view can read everything; operate can also launch, kill and drain; admin can also manage users,',
+    'tokens, masters and certificates; framework can register, run tasks and read its own objects. Only the token',
+    'is printed to stdout.',
   ].join('\n');
   static override examples = [
     'mesoctl user create ann --level operate --run-as www',
     'mesoctl user create marathon --level framework --role web --driver >marathon.token',
-    'sudo mesoctl user create adm --level admin            on a master: the first one',
+    'sudo mesoctl user create adm --level admin            create the first user, on a master',
   ];
   static override helpExtras = {
     next: 'mesoctl login HOST:PORT · mesoctl user list · mesoctl token create --user NAME',
-    exits: '4 that takes an admin · 5 no leader · 6 there is one of that name, or the cluster is open',
+    exits: '4 admin required · 5 no leader · 6 name already exists, or the cluster is open',
   };
   static override changes = true as const;
   static override baseFlags = queryFlags;
@@ -26,7 +27,7 @@ export default class UserCreate extends BaseCommand {
     level: Flags.option({ ...levelOptions, required: true })(),
     ...userFlags,
     ...driverFlag,
-    password: Flags.boolean({ summary: 'ask for a password as well, for the web UI', default: false }),
+    password: Flags.boolean({ summary: 'also prompt for a web UI password', default: false }),
   };
 
   async run(): Promise<void> {

@@ -4,12 +4,12 @@ import { queryFlags, questionFlags } from '../../cli/client-flags.js';
 
 /** Deletes a user account and its tokens. */
 export default class UserDelete extends BaseCommand {
-  static override summary = 'Delete a user with all its tokens, after a question.';
+  static override summary = 'Delete a user and all their tokens, after confirmation.';
   static override examples = ['mesoctl user delete ann', 'mesoctl user delete ann --yes'];
   static override helpExtras = {
     next: 'mesoctl user list',
     exits:
-      '1 the answer was no · 2 a question and nobody to ask · 3 no such user · 4 that takes an admin · 5 no leader · 8 outcome unknown',
+      '1 confirmation declined · 2 cannot prompt for confirmation · 3 no such user · 4 admin required · 5 no leader · 8 outcome unknown',
   };
   static override changes = true as const;
   static override baseFlags = queryFlags;

@@ -3,14 +3,14 @@ import { queryFlags, showFlags } from '../../cli/client-flags.js';
 
 /** Lists the user accounts. */
 export default class UserList extends BaseCommand {
-  static override summary = 'List the users of a secured cluster and what they may.';
+  static override summary = 'List the users of a secured cluster and their permissions.';
   static override examples = [
     'mesoctl user list',
     'mesoctl user list --json | jq \'.[] | select(.level == "admin") | .name\'',
   ];
   static override helpExtras = {
     next: 'mesoctl user create NAME · mesoctl token list',
-    exits: '0 also for an empty list · 4 that takes an admin · 5 no master · 6 the cluster is open',
+    exits: '0 even if the list is empty · 4 admin required · 5 no master · 6 the cluster is open',
   };
   static override baseFlags = queryFlags;
   static override flags = showFlags;

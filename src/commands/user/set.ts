@@ -5,16 +5,16 @@ import { Flags } from '../../cli/oclif.js';
 
 /** Changes a user's permissions or password. */
 export default class UserSet extends BaseCommand {
-  static override summary = 'Change what a user may, or the password; what is not named stays.';
+  static override summary = "Update a user's permissions or password; omitted settings are unchanged.";
   static override examples = [
     'mesoctl user set ann --level view',
     'mesoctl user set ann --run-as www,data',
-    'mesoctl user set ann --password                       asks for it',
+    'mesoctl user set ann --password                       prompt for the password',
     'mesoctl user set ann --no-password                    tokens only',
   ];
   static override helpExtras = {
     next: 'mesoctl user show NAME',
-    exits: '3 no such user · 4 that takes an admin · 5 no leader · 6 the cluster is open',
+    exits: '3 no such user · 4 admin required · 5 no leader · 6 the cluster is open',
   };
   static override changes = true as const;
   static override baseFlags = queryFlags;
@@ -22,7 +22,7 @@ export default class UserSet extends BaseCommand {
   static override flags = {
     level: Flags.option(levelOptions)(),
     ...userFlags,
-    password: Flags.boolean({ summary: 'ask for a new password; --no-password: none any more', allowNo: true }),
+    password: Flags.boolean({ summary: 'prompt for a new password; --no-password removes it', allowNo: true }),
   };
 
   async run(): Promise<void> {

@@ -4,11 +4,11 @@ import { queryFlags, showFlags } from '../../cli/client-flags.js';
 
 /** Shows a user's permissions. */
 export default class UserShow extends BaseCommand {
-  static override summary = 'Show a user of a secured cluster and what it may.';
+  static override summary = 'Show a user of a secured cluster and their permissions.';
   static override examples = ['mesoctl user show ann'];
   static override helpExtras = {
     next: 'mesoctl user set NAME · mesoctl token list --user NAME',
-    exits: '3 no such user · 4 that takes an admin · 5 no master · 6 the cluster is open',
+    exits: '3 no such user · 4 admin required · 5 no master · 6 the cluster is open',
   };
   static override baseFlags = queryFlags;
   static override args = userArgs;

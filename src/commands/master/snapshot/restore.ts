@@ -4,10 +4,11 @@ import { Args, Flags } from '../../../cli/oclif.js';
 
 /** Restores a snapshot as a new cluster after the quorum is lost. */
 export default class MasterSnapshotRestore extends BaseCommand {
-  static override summary = 'Make the work directory of a new cluster from a snapshot, after the loss of a majority.';
+  static override summary = "Restore a snapshot into a new cluster's work directory after quorum loss.";
   static override description = [
-    'Agents follow with their ids and tasks if the new master is where they look for one: in an open cluster as soon as no master',
-    'of the old one answers them, in a secured one if the master is started with --security-file, what "mesoctl security export" wrote.',
+    'Agents reconnect with their IDs and tasks if the new master is at an address they know. In an open cluster,',
+    'they do so once no old master responds. In a secured cluster, start the master with --security-file and the',
+    'file from "mesoctl security export".',
   ].join('\n');
   static override examples = [
     'mesoctl master snapshot restore registry.snapshot --work-dir /var/lib/mesoctl/master --dry-run',
@@ -16,26 +17,26 @@ export default class MasterSnapshotRestore extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl master start · mesoctl master add NAME=HOST:PORT',
     exits:
-      '1 another name was typed, or the file is damaged · 2 a question and nobody to ask · 6 there is a registry already',
+      '1 confirmation did not match, or the file is damaged · 2 cannot prompt for confirmation · 6 a registry already exists',
   };
   static override args = {
-    file: Args.string({ description: 'what "mesoctl master snapshot save" wrote', required: true }),
+    file: Args.string({ description: 'snapshot file from "mesoctl master snapshot save"', required: true }),
   };
   static override flags = {
     'work-dir': Flags.string({
-      summary: 'work directory to make; no registry may be in it',
+      summary: 'work directory to create; must not contain a registry',
       helpValue: 'DIR',
       required: true,
     }),
-    name: Flags.string({ summary: 'name of the only master (default: that of this machine)', helpValue: 'NAME' }),
+    name: Flags.string({ summary: "name of the only master (default: this machine's hostname)", helpValue: 'NAME' }),
     'raft-address': Flags.string({
-      summary: 'where masters that join will reach it',
+      summary: 'address that joining masters use to reach this master',
       helpValue: 'HOST:PORT',
       default: '127.0.0.1:5060',
     }),
     ...finalFlags,
-    quiet: Flags.boolean({ char: 'q', summary: 'no talk on stderr, errors only', helpGroup: 'GLOBAL' }),
-    json: Flags.boolean({ summary: 'JSON for programs, errors included', helpGroup: 'GLOBAL' }),
+    quiet: Flags.boolean({ char: 'q', summary: 'print only errors to stderr', helpGroup: 'GLOBAL' }),
+    json: Flags.boolean({ summary: 'print output and errors as JSON', helpGroup: 'GLOBAL' }),
   };
   static override baseFlags = globalFlags;
 

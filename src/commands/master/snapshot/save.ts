@@ -4,21 +4,21 @@ import { Args, Flags } from '../../../cli/oclif.js';
 
 /** Saves a backup of the registry. */
 export default class MasterSnapshotSave extends BaseCommand {
-  static override summary = 'Save the registry to a file of this machine, while the masters work.';
+  static override summary = 'Save a registry snapshot to a local file while the masters keep running.';
   static override examples = [
     'mesoctl master snapshot save registry.snapshot',
     'mesoctl master snapshot save /backup/registry-$(date +%F).snapshot',
   ];
   static override helpExtras = {
     next: 'mesoctl master snapshot restore FILE',
-    exits: '5 no leader, or it takes one already · 6 the file is there already · 7 no answer within --timeout',
+    exits: '5 no leader, or a snapshot is in progress · 6 file exists · 7 no response within --timeout',
   };
   static override baseFlags = patientFlags;
   static override args = {
-    file: Args.string({ description: 'what to write', required: true }),
+    file: Args.string({ description: 'output file', required: true }),
   };
   static override flags = {
-    force: Flags.boolean({ summary: 'replace a file that is there' }),
+    force: Flags.boolean({ summary: 'overwrite an existing file' }),
   };
 
   async run(): Promise<void> {
