@@ -1,15 +1,16 @@
-/** Warns of the ways in which the tasks of an app lose data although the app is ready. Pure. */
+/** Warns of the ways in which the tasks of an app lose data although the app is ready, and of a hidden cause of failures. Pure. */
 import { posix } from 'node:path';
 import { formatCounted } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { AppReport } from '../../services/http/reports.js';
-import { graceSecondsOf, IMAGE_GRACE_SECONDS } from '../../services/spec/app-traits.js';
+import { graceSecondsOf, IMAGE_GRACE_SECONDS, isOnHostNetwork } from '../../services/spec/app-traits.js';
+import { ROOT_USER } from '../../services/spec/image-semantics.js';
 import { sanitize } from '../../views/text/width.js';
 import { forcedKillText } from '../why/failure-remedy.js';
 import { nameOfApp } from './app-name.js';
 
 interface TaskWarning {
-  readonly code: 'killed-after-grace' | 'unbacked-volume';
+  readonly code: 'killed-after-grace' | 'unbacked-volume' | 'privileged-port';
   readonly message: string;
   readonly remedy: string;
   readonly commands: readonly string[];
@@ -17,7 +18,9 @@ interface TaskWarning {
 
 /** Considers the tasks that were stopped from `since` (Unix ms) on. Without it, the last stop of each instance counts. */
 export function taskWarningsOf(report: AppReport, since?: number): readonly TaskWarning[] {
-  return [forcedKillWarning(report, since), ...volumeWarnings(report)].filter((warning) => warning !== undefined);
+  return [forcedKillWarning(report, since), ...volumeWarnings(report), privilegedPortWarning(report, since)].filter(
+    (warning) => warning !== undefined,
+  );
 }
 
 export function warningText({ message, remedy }: TaskWarning): string {
@@ -42,6 +45,21 @@ function forcedKillWarning(
     message: `${formatCounted(graces.length, 'task')} ${graces.length === 1 ? 'was' : 'were'} ${forcedKillText(seconds)}.`,
     remedy: `Raise ${isPod ? 'lifecycle.killGracePeriodSeconds' : '--grace ("grace" in a file)'}, or check that the program handles its stop signal.`,
     commands: isPod ? [] : [sh`mesoctl app set ${nameOfApp(id)} --grace ${`${longer}s`}`],
+  };
+}
+
+/** Only the task's log shows a failed bind, so this applies to every failure without a known cause. */
+function privilegedPortWarning({ lastFailure, ready, spec, wanted }: AppReport, since = 0): TaskWarning | undefined {
+  const isUnexplained =
+    lastFailure?.state === 'TASK_FAILED' && lastFailure.cause === undefined && lastFailure.at >= since;
+  const isInUserNamespace = (spec.hostUser ?? ROOT_USER) !== ROOT_USER;
+  if (!isUnexplained || ready >= wanted || !isInUserNamespace || !isOnHostNetwork(spec)) return undefined;
+  return {
+    code: 'privileged-port',
+    message: 'The app runs in a user namespace on the host network, so binding a port below 1024 needs --publish.',
+    remedy:
+      'If its log shows a denied bind, create it with --publish PORT ("ports" in a file), or listen on a higher port.',
+    commands: [],
   };
 }
 

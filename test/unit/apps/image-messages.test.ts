@@ -2,8 +2,9 @@
 import { expect, test } from 'vitest';
 import { describeChange, differenceText } from '../../../src/cli/app/describe-change.js';
 import { taskWarningsOf } from '../../../src/cli/app/task-warnings.js';
+import { explainState } from '../../../src/cli/app/why-app.js';
 import type { AppReport } from '../../../src/services/http/reports.js';
-import { reportOf, specOf } from './fixtures.js';
+import { reportOf, specOf, VERSION } from './fixtures.js';
 
 const container = { type: 'DOCKER', docker: { image: 'db' } };
 const withVolumeAt = (containerPath: string) => ({
@@ -35,4 +36,23 @@ test('a change of the host user warns of file ownership only if the app has a vo
   expect(text(withVolumeAt('/pg'), 'bob')).toContain('keep their owners');
   expect(text(withVolumeAt('/pg'), 'ann')).not.toContain('keep their owners');
   expect(text({ container }, 'bob')).not.toContain('keep their owners');
+});
+
+test.each([
+  [{ hostUser: 'ann' }, 0, true],
+  [{ hostUser: 'ann' }, 1, false],
+  [{ hostUser: 'root' }, 0, false],
+  [{ hostUser: 'ann', networks: [{ mode: 'container/bridge' }] }, 0, false],
+])('after a failure of %o with %i ready, why suggests --publish: %s', (json, ready, isSuggested) => {
+  const lastFailure = {
+    appId: '/web',
+    taskId: 't',
+    host: 'a1',
+    state: 'TASK_FAILED',
+    message: 'exit 1',
+    version: VERSION,
+    at: 1,
+  } as const;
+  const { summary } = explainState(reportOf({ container, ...json }, { lastFailure, ready, wanted: 1 }));
+  expect(summary.includes('--publish')).toBe(isSuggested);
 });
