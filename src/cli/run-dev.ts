@@ -38,6 +38,8 @@ export interface DevOptions {
   readonly dnsPort?: number | undefined;
   /** Socket of the Docker daemon. Undefined disables the Docker containerizer. */
   readonly dockerSocket?: string | undefined;
+  /** Default registry URL or image directory. If undefined, the agent's default applies. */
+  readonly dockerRegistry?: string | undefined;
 }
 
 /** The first signal kills the task and the second stops waiting for it. A third exits without cleanup. */
@@ -60,6 +62,7 @@ export async function runDev(input: TaskRequestInput | undefined, options: DevOp
       agents: options.agents,
       port: options.port ?? (request === undefined ? STANDING_PORT : 0),
       logger: createDaemonLogger('mesoctl-dev', level),
+      dockerRegistry: options.dockerRegistry,
       dockerSocket: options.dockerSocket,
       services: options.services ?? (request === undefined || options.dnsPort !== undefined ? undefined : false),
       dnsPort: options.dnsPort,

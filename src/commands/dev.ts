@@ -59,6 +59,11 @@ export default class Dev extends BaseCommand {
       summary: 'Docker daemon socket for tasks that request Docker containers: /var/run/docker.sock',
       helpValue: 'PATH',
     }),
+    'docker-registry': Flags.string({
+      summary:
+        'source of images whose names have no registry: a URL, or an absolute directory of archives (Docker Hub)',
+      helpValue: 'URL|DIR',
+    }),
     ...taskFlags,
   };
 
@@ -78,6 +83,7 @@ export default class Dev extends BaseCommand {
       services,
       dnsPort: flags['dns-port'],
       dockerSocket: flags['docker-socket'],
+      dockerRegistry: flags['docker-registry'],
       fitTimeoutMs: 30_000,
     });
   }

@@ -33,6 +33,8 @@ export interface DevClusterOptions {
   readonly isImpatient?: boolean | undefined;
   /** Docker daemon socket. If undefined, the Docker containerizer is disabled. */
   readonly dockerSocket?: string | undefined;
+  /** Default registry URL or image directory. If undefined, the agent's default applies. */
+  readonly dockerRegistry?: string | undefined;
   /** Whether to run the scheduler of apps and jobs. If undefined, the master's default applies. */
   readonly services?: boolean | undefined;
   /** Undefined disables the DNS server. */
@@ -82,7 +84,17 @@ export async function startDevCluster(options: DevClusterOptions): Promise<DevCl
 }
 
 async function startParts(
-  { agents: count, dnsPort, dockerSocket, port, logger, isImpatient, services, signal }: DevClusterOptions,
+  {
+    agents: count,
+    dnsPort,
+    dockerRegistry,
+    dockerSocket,
+    port,
+    logger,
+    isImpatient,
+    services,
+    signal,
+  }: DevClusterOptions,
   isolation: StrongestIsolation,
   lifecycle: Lifecycle,
 ): Promise<DevCluster> {
@@ -120,6 +132,7 @@ async function startParts(
       'cgroups-root': `${cgroupsRoot}/agent-${index + 1}`,
       isolation: isolation.isolation.join(','),
       containerizers: `mesos,lxc${dockerSocket === undefined ? '' : ',docker'}`,
+      'docker-registry': dockerRegistry,
       'docker-socket': dockerSocket,
       resources: shareOfMachine(capacity, index, count),
       'executor-shutdown-grace-period': GRACE_AT_THE_END,
