@@ -8,7 +8,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, wri
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { bundle, WORKERS } from './bundle.mjs';
-import { keepCode } from './keep-code.mjs';
+import { writeCodeCache } from './keep-code.mjs';
 import { buildWeb } from './web.mjs';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
@@ -67,7 +67,7 @@ function packagesOf(files) {
 async function buildProgram() {
   const files = await bundle();
   await run('the oclif manifest', [join(root, 'node_modules/oclif/bin/run.js'), 'manifest']);
-  await keepCode(WORKERS).catch((error) => console.error(`build: commands will start slower: ${error.message}`));
+  await writeCodeCache(WORKERS).catch((error) => console.error(`build: commands will start slower: ${error.message}`));
   return files;
 }
 

@@ -30,7 +30,7 @@ const COMMON_JS = [
  * Rewrites `import.meta.url` to the URL that the module would have unbundled, so that relative paths to workers and
  * package.json work.
  */
-const placeOfModules = {
+const moduleUrls = {
   name: 'place of modules',
   setup(builder) {
     builder.onLoad({ filter: /\.tsx?$/ }, ({ path }) => {
@@ -137,7 +137,7 @@ export async function bundle({ entries, outdir = join(root, 'dist'), outbase = s
       outdir,
       chunkNames: 'shared/[name]-[hash]',
       banner: { js: COMMON_JS },
-      plugins: [staticPackages, placeOfModules, lateStringWidth],
+      plugins: [staticPackages, moduleUrls, lateStringWidth],
     }),
     ...(entries === undefined ? [bundleProgram(outdir), bundleWorkers(outdir), bundleLoaders(outdir)] : []),
   ]);
@@ -158,7 +158,7 @@ async function bundleProgram(outdir) {
     chunkNames: 'shared/[name]-[hash]',
     outExtension: { '.js': '.cjs' },
     write: false,
-    plugins: [staticPackages, placeOfModules, lateStringWidth, canvasApart],
+    plugins: [staticPackages, moduleUrls, lateStringWidth, canvasApart],
   });
   await Promise.all(result.outputFiles.map(writeCommonJs));
   return result;
@@ -176,7 +176,7 @@ function bundleWorkers(outdir) {
     supported: { 'dynamic-import': false },
     define: { ...COMMON.define, 'import.meta.url': '$url' },
     banner: { js: `'use strict';\n${URL_OF_FILE}` },
-    plugins: [staticPackages, placeOfModules, lateStringWidth],
+    plugins: [staticPackages, moduleUrls, lateStringWidth],
   });
 }
 

@@ -43,7 +43,7 @@ const DOCKER = { type: 'DOCKER', docker: { image: 'x' } };
  * The table's columns, one per launch mode. `refuse` returns a field that no agent supports. `passedOn` matches fields
  * that the executor handles, `notIts` matches inapplicable fields, and `has` lists implied requirements.
  */
-const WAYS = [
+const LAUNCH_MODES = [
   {
     title: 'command task',
     request: { task: { ...TASK, command: COMMAND } },
@@ -163,8 +163,8 @@ function withField(message, value, field, its) {
 }
 
 /** Returns a field's table cell for each launch mode, such as `no`, or `yes` with its requirements. */
-function judge(name, change) {
-  return WAYS.map(
+function evaluateField(name, change) {
+  return LAUNCH_MODES.map(
     ({ adapt = (same) => same, has = [], launch = (same) => same, notIts, passedOn, refuse, request }) => {
       const changed = change(request);
       if (changed === undefined || notIts?.test(name) === true) return '';
@@ -202,9 +202,9 @@ function needsOf(launch) {
   );
   const needs = [];
   for (;;) {
-    const lack = findUnsupported(spec, needs);
-    const name = /needs --isolation with (\S+)\)/.exec(lack ?? '')?.[1];
-    if (name === undefined) return lack === undefined ? needs : undefined;
+    const unsupported = findUnsupported(spec, needs);
+    const name = /needs --isolation with (\S+)\)/.exec(unsupported ?? '')?.[1];
+    if (name === undefined) return unsupported === undefined ? needs : undefined;
     needs.push(name);
   }
 }
@@ -221,7 +221,7 @@ function rowsOf(message, prefix, put, above = []) {
   for (const field of message.fields.filter(({ name }) => `${prefix}${name}` !== 'executor')) {
     const values = valuesOf(message, field);
     const answers = values.map((value) =>
-      judge(`${prefix}${field.name}`, (request) => put(request, withField(message, sample, field, value))),
+      evaluateField(`${prefix}${field.name}`, (request) => put(request, withField(message, sample, field, value))),
     );
     if (answers.some((each) => `${each}` !== `${answers[0]}`)) {
       for (const [at, value] of values.entries()) add([`${field.name}${text(value)}`], answers[at]);
@@ -252,7 +252,7 @@ const rows = [...ofTask, ...ofExecutor].filter(({ names }) => names.length > 0);
 process.exitCode = write(page());
 
 function page() {
-  const heads = ['in', 'field', ...WAYS.map(({ title }) => title)];
+  const heads = ['in', 'field', ...LAUNCH_MODES.map(({ title }) => title)];
   const lines = rows.map(({ answers, names, prefix }) => [
     prefix === '' ? '' : `\`${prefix.slice(0, -1)}\``,
     names.join(', '),

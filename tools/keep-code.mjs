@@ -1,4 +1,4 @@
-// Writes the V8 code cache next to the bundle (src/base/system/cached-code.ts). `keepCode` runs the most common
+// Writes the V8 code cache next to the bundle (src/base/system/cached-code.ts). `writeCodeCache` runs the most common
 // commands through this file, against a temporary master on a free local port. If that fails, commands only start more
 // slowly.
 import { spawn } from 'node:child_process';
@@ -29,14 +29,14 @@ const WORKER_FLAGS = {
 const CACHE_WORKER = '--cache-worker';
 const READY_MS = 20_000;
 /** Timeout of each process. All of them together normally take a few seconds. */
-const LONGEST_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 function run(words, flags = []) {
   const { PATH = '', HOME = '/' } = process.env;
   return spawn(process.execPath, [...flags, self, ...words], {
     env: { PATH, HOME },
     stdio: 'ignore',
-    timeout: LONGEST_MS,
+    timeout: TIMEOUT_MS,
   });
 }
 
@@ -51,7 +51,7 @@ async function addressOf(master, readyFile) {
 }
 
 /** `workers`: paths below dist/, without an extension. */
-export async function keepCode(workers) {
+export async function writeCodeCache(workers) {
   await Promise.all([cacheCommands(), cacheWorkers(workers)]);
 }
 

@@ -40,7 +40,7 @@ export function findBrokenReferences(files, exists) {
     if (!anchors.has(path)) anchors.set(path, anchorsOf(files.get(path) ?? ''));
     return anchors.get(path).has(anchor);
   };
-  const complaintOf = (places, anchor) => {
+  const errorOf = (places, anchor) => {
     const path = places.find((place) => exists(place));
     if (path === undefined) return 'there is no such file';
     if (anchor !== undefined && path.endsWith('.md') && !hasAnchor(path, anchor)) return 'there is no such heading';
@@ -50,21 +50,21 @@ export function findBrokenReferences(files, exists) {
   const problems = [];
   for (const [name, original] of files) {
     const text = original.replace(URL, (url) => ' '.repeat(url.length));
-    const complain = (index, words, complaint) => {
-      if (complaint !== undefined)
-        problems.push(`${name}:${text.slice(0, index).split('\n').length}: ${words}: ${complaint}`);
+    const report = (index, words, error) => {
+      if (error !== undefined)
+        problems.push(`${name}:${text.slice(0, index).split('\n').length}: ${words}: ${error}`);
     };
     const here = (path) => normalize(join(dirname(name), path));
     for (const { 0: words, index } of text.matchAll(OUTSIDE))
-      complain(index, words.replace(/\s+([*/#]+\s+)?/g, ' '), 'this is no page of the repository');
+      report(index, words.replace(/\s+([*/#]+\s+)?/g, ' '), 'this is no page of the repository');
     if (name.endsWith('.md'))
       for (const { 1: target, index } of withoutCode(text).matchAll(LINK)) {
         const [path, anchor] = target.split('#');
-        complain(index, target, complaintOf([path === '' ? name : here(path)], anchor));
+        report(index, target, errorOf([path === '' ? name : here(path)], anchor));
       }
     const prose = name.endsWith('.md') ? text.replace(LINK, (link) => ' '.repeat(link.length)) : text;
     for (const { 0: words, 1: path, 2: anchor, index } of prose.matchAll(MENTION))
-      if (words !== 'DESIGN.md') complain(index, words, complaintOf([normalize(path), here(path)], anchor));
+      if (words !== 'DESIGN.md') report(index, words, errorOf([normalize(path), here(path)], anchor));
   }
   return problems;
 }

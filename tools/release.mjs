@@ -7,17 +7,17 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ARCHITECTURES, requireTools } from './release/architectures.mjs';
 import { makeArchive } from './release/archive.mjs';
-import { makeBill } from './release/bill.mjs';
+import { writeSbom } from './release/bill.mjs';
 import { makeDeb } from './release/deb.mjs';
 import { identify } from './release/identity.mjs';
 import { makeNpmPackage } from './release/npm-package.mjs';
-import { makeOneFile } from './release/one-file.mjs';
+import { makeSingleExecutable } from './release/one-file.mjs';
 import { gatherParts } from './release/parts.mjs';
-import { Refusal, root } from './release/shell.mjs';
+import { ReleaseError, root } from './release/shell.mjs';
 
 const USAGE = `npm run release -- [--out DIR] [--only npm,deb,file,archive] [--arch x64,arm64] [--quick]
   --quick  for trying: hardly compressed, and of files that need not be committed`;
-const FOR_EACH_ARCHITECTURE = { deb: makeDeb, file: makeOneFile, archive: makeArchive };
+const FOR_EACH_ARCHITECTURE = { deb: makeDeb, file: makeSingleExecutable, archive: makeArchive };
 const KINDS = ['npm', ...Object.keys(FOR_EACH_ARCHITECTURE)];
 /** Matches artifacts of an earlier release, which may be deleted. */
 const OURS = /^(mesoctl[-_]\d.*|SHA256SUMS.*)$/;
@@ -28,7 +28,7 @@ function readOptions() {
   try {
     ({ values } = parseArgs({ options: { ...options, quick: { type: 'boolean', default: false } } }));
   } catch (error) {
-    throw new Refusal(`${error.message}\n${USAGE}`);
+    throw new ReleaseError(`${error.message}\n${USAGE}`);
   }
   return {
     out: resolve(values.out ?? join(root, 'release')),
@@ -41,7 +41,7 @@ function readOptions() {
 function choose(list, all) {
   const chosen = list?.split(',') ?? all;
   const unknown = chosen.find((name) => !all.includes(name));
-  if (unknown !== undefined) throw new Refusal(`"${unknown}" is none of ${all.join(', ')}\n${USAGE}`);
+  if (unknown !== undefined) throw new ReleaseError(`"${unknown}" is none of ${all.join(', ')}\n${USAGE}`);
   return all.filter((name) => chosen.includes(name));
 }
 
@@ -49,7 +49,7 @@ function empty(out) {
   mkdirSync(out, { recursive: true });
   const names = readdirSync(out);
   const foreign = names.find((name) => !OURS.test(name));
-  if (foreign !== undefined) throw new Refusal(`${join(out, foreign)} is of no release: give another --out`);
+  if (foreign !== undefined) throw new ReleaseError(`${join(out, foreign)} is of no release: give another --out`);
   for (const name of names) rmSync(join(out, name));
 }
 
@@ -75,7 +75,7 @@ async function release(scratch) {
   if (kinds.includes('npm')) await makeNpmPackage(job, parts);
   for (const [kind, make] of Object.entries(FOR_EACH_ARCHITECTURE))
     if (kinds.includes(kind)) for (const architecture of architectures) await make(job, parts, architecture);
-  makeBill(job, parts);
+  writeSbom(job, parts);
   writeSums(out);
 }
 
@@ -89,7 +89,7 @@ for (const [signal, status] of [
 try {
   await release(scratch);
 } catch (error) {
-  if (!(error instanceof Refusal)) throw error;
+  if (!(error instanceof ReleaseError)) throw error;
   console.error(`release: ${error.message}`);
   process.exitCode = 1;
 }

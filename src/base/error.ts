@@ -89,7 +89,7 @@ export const EXIT_STATUS_OF_ERROR: Readonly<Record<MesoErrorCode, number>> = {
 };
 
 /** Exit status for failures that a restart cannot fix: EX_CONFIG in sysexits.h. */
-export const NEEDS_MENDING_STATUS = 78;
+export const CONFIG_ERROR_EXIT_STATUS = 78;
 
 export interface MesoErrorOptions {
   readonly cause?: unknown;
@@ -118,11 +118,11 @@ export class MesoError extends Error {
 /**
  * Extracts the reason from an OpenSSL error string, where it follows the error code and precedes the source location.
  */
-const SAID_BY_OPENSSL = /\berror:[0-9A-F]{8}:[^:]*:[^:]*:([^:]+):[^:]*\.c:/;
+const OPENSSL_REASON = /\berror:[0-9A-F]{8}:[^:]*:[^:]*:([^:]+):[^:]*\.c:/;
 
 /** Returns a readable message for any thrown value. */
 export function messageOf(thrown: unknown): string {
   const message = thrown instanceof Error ? thrown.message : String(thrown);
-  const said = SAID_BY_OPENSSL.exec(message)?.[1];
-  return said === undefined ? message : `TLS failed: ${said}`;
+  const opensslReason = OPENSSL_REASON.exec(message)?.[1];
+  return opensslReason === undefined ? message : `TLS failed: ${opensslReason}`;
 }

@@ -9,7 +9,7 @@ export interface ReleaseGroup<Version> {
 }
 
 /** Maximum hostnames per group: enough to identify the last agents that still need an upgrade. */
-const NAMED_HOSTS = 3;
+const MAX_LISTED_HOSTS = 3;
 
 export class ReleaseGroups<Version> {
   readonly #groups = new Map<Version, ReleaseGroup<Version>>();
@@ -21,7 +21,7 @@ export class ReleaseGroups<Version> {
       this.#groups.set(version, group);
     }
     if (!isConnected) group.disconnected++;
-    else if (group.connected++ < NAMED_HOSTS) group.hostnames.push(hostname);
+    else if (group.connected++ < MAX_LISTED_HOSTS) group.hostnames.push(hostname);
   }
 
   /** Returns the groups in insertion order. */

@@ -3,8 +3,8 @@
  * harmless for timeouts that long. Pure.
  */
 
-export const LONGEST_TIMER_MS = 2 ** 31 - 1;
+export const MAX_TIMER_DELAY_MS = 2 ** 31 - 1;
 
-export function timerDelay(ms: number): number {
-  return Math.min(ms, LONGEST_TIMER_MS);
+export function clampTimerDelay(ms: number): number {
+  return Math.min(ms, MAX_TIMER_DELAY_MS);
 }

@@ -41,7 +41,7 @@ export function splitAtDoubleDash(argv: readonly string[]): {
  * Restores the hyphens that word processors and chat clients turn into typographic dashes, as in `—cpus 1 — date`. No
  * valid argument starts with such a dash.
  */
-export function plainDashes(argv: readonly string[]): readonly string[] {
+export function normalizeDashes(argv: readonly string[]): readonly string[] {
   const end = argv.findIndex((word) => /^(?:--|[–—])$/.test(word));
   const before = (end < 0 ? argv : argv.slice(0, end)).map((word) =>
     word.replace(/^[–—](?=[a-z])/i, word.length === 2 ? '-' : '--'),

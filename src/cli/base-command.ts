@@ -2,7 +2,7 @@
 
 import { normalizeFlagSpelling, splitAtDoubleDash } from './arguments.js';
 import { setColor } from './color.js';
-import type { Changes } from './context/guard-context.js';
+import type { MutatesCluster } from './context/guard-context.js';
 import { Command, Errors, Flags, type Interfaces } from './oclif.js';
 
 export const globalFlags = {
@@ -32,7 +32,7 @@ export abstract class BaseCommand extends Command {
   static override baseFlags = globalFlags;
   static helpExtras: HelpExtras = {};
   /** Set by commands that modify the cluster. A read-only context refuses them. */
-  static changes: Changes | undefined;
+  static changes: MutatesCluster | undefined;
 
   override async init(): Promise<void> {
     await super.init();

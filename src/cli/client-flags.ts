@@ -63,7 +63,7 @@ export const queryFlags = {
  * Query flags with a longer default timeout, for operations that may take the masters up to a minute: reaching
  * consensus, writing data or adding a member.
  */
-export const patientFlags = {
+export const longTimeoutFlags = {
   ...queryFlags,
   timeout: Flags.string({
     summary: 'time to wait for completion',
@@ -113,7 +113,7 @@ export const watchFlags = {
 };
 
 /** Flags of commands that prompt for confirmation. */
-export const questionFlags = {
+export const confirmationFlags = {
   confirm: Flags.string({ summary: 'confirm by name, if the context requires it', helpValue: 'NAME' }),
   yes: Flags.boolean({ char: 'y', summary: 'skip the confirmation prompt' }),
   'no-input': Flags.boolean({ summary: 'never prompt; fail without changes if input is required' }),
@@ -121,7 +121,7 @@ export const questionFlags = {
 
 /** Confirmation flags plus `--dry-run`. */
 export const changeFlags = {
-  ...questionFlags,
+  ...confirmationFlags,
   'dry-run': Flags.boolean({ summary: 'validate on the master without making changes', default: false }),
 };
 
@@ -131,20 +131,20 @@ export const membershipFlags = {
 };
 
 /** Flags of irreversible commands. */
-export const finalFlags = {
+export const irreversibleFlags = {
   confirm: Flags.string({ summary: 'confirm with this name instead of prompting', helpValue: 'NAME' }),
   yes: Flags.boolean({ char: 'y', summary: 'not sufficient for this command; use --confirm NAME' }),
-  'no-input': questionFlags['no-input'],
+  'no-input': confirmationFlags['no-input'],
   ...membershipFlags,
 };
 
 /** Parses `--timeout` into milliseconds. Throws BAD_INPUT. */
-export function timeoutFrom(text: string): number {
-  return durationFrom('--timeout', text);
+export function parseTimeoutFlag(text: string): number {
+  return parseDurationFlag('--timeout', text);
 }
 
 /** Parses a duration flag into milliseconds. Throws BAD_INPUT. */
-export function durationFrom(flag: string, text: string): number {
+export function parseDurationFlag(flag: string, text: string): number {
   const ms = parseDuration(text);
   if (isRejection(ms)) throw new MesoError('BAD_INPUT', `${flag}: ${ms.message}`);
   return ms;

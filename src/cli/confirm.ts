@@ -9,9 +9,9 @@ import { MesoError } from '../base/error.js';
 import { formatCount } from '../base/text/format.js';
 import { sh } from '../base/text/shell-word.js';
 import type { Console } from './console.js';
-import type { Context } from './context/contexts.js';
+import type { ClusterContext } from './context/contexts.js';
 
-export interface Question {
+export interface ConfirmationPrompt {
   /** The prompt, such as `Kill 31 tasks on prod?`. */
   readonly text: string;
   /** The affected objects, one per line. Only the first few are printed. */
@@ -30,18 +30,18 @@ export interface ConfirmOptions {
 }
 
 /** The console to prompt on, and the context of the target cluster. */
-export interface Asking {
+export interface PromptContext {
   readonly console: Console;
-  readonly context?: Context | undefined;
+  readonly context?: ClusterContext | undefined;
 }
 
 const SHOWN_ITEMS = 10;
 
 /** Returns whether the user confirmed. Throws BAD_INPUT if prompting is impossible. */
 export async function confirm(
-  question: Question,
+  question: ConfirmationPrompt,
   options: ConfirmOptions,
-  { console, context }: Asking,
+  { console, context }: PromptContext,
 ): Promise<boolean> {
   const { text } = question;
   const list = shownItems(question);
@@ -52,18 +52,18 @@ export async function confirm(
       details: { question: text, items: list },
       suggestions: ['--yes to do it without a question', ...dryRunHint(question)],
     });
-  console.writeTalk(`${list.map((line) => `  ${line}\n`).join('')}${text} [y/N] `);
+  console.writeStderr(`${list.map((line) => `  ${line}\n`).join('')}${text} [y/N] `);
   const answer = await console.readLine();
   if (/^y(es)?$/i.test(answer?.trim() ?? '')) return true;
   console.say(`${answer === undefined ? '\n' : ''}Nothing was done.`);
   return false;
 }
 
-function dryRunHint({ hasDryRun = true }: Pick<Question, 'hasDryRun'>): readonly string[] {
+function dryRunHint({ hasDryRun = true }: Pick<ConfirmationPrompt, 'hasDryRun'>): readonly string[] {
   return hasDryRun ? ['--dry-run to see what it would hit'] : [];
 }
 
-function shownItems({ items, total = items.length }: Question): readonly string[] {
+function shownItems({ items, total = items.length }: ConfirmationPrompt): readonly string[] {
   const shown = items.slice(0, SHOWN_ITEMS);
   const more = total - shown.length;
   return [...shown, ...(more > 0 ? [`and ${formatCount(more)} more`] : [])];
@@ -71,8 +71,8 @@ function shownItems({ items, total = items.length }: Question): readonly string[
 
 /** Requires the context name, because users answer y out of habit on any cluster. */
 function confirmContext(
-  { name }: Context,
-  question: Question,
+  { name }: ClusterContext,
+  question: ConfirmationPrompt,
   { confirm: given, noInput, yes }: ConfirmOptions,
   console: Console,
 ): Promise<boolean> {
@@ -85,7 +85,7 @@ function confirmContext(
   return confirmByName({ text, items, name, isFinal: false, hasDryRun }, { confirm: given, noInput }, console);
 }
 
-export interface NameQuestion {
+export interface NameConfirmationPrompt {
   /** The prompt, such as `Remove m3 from prod?`. */
   readonly text: string;
   /** The consequences, one per line. */
@@ -98,7 +98,7 @@ export interface NameQuestion {
   readonly hasDryRun?: boolean | undefined;
 }
 
-export interface NameOptions {
+export interface NameConfirmationOptions {
   /** Value of `--confirm`: the name, which replaces the prompt. */
   readonly confirm: string | undefined;
   readonly noInput: boolean;
@@ -109,8 +109,8 @@ export interface NameOptions {
  * different name.
  */
 export async function confirmByName(
-  { hasDryRun, isFinal = true, items, name, text }: NameQuestion,
-  { confirm: given, noInput }: NameOptions,
+  { hasDryRun, isFinal = true, items, name, text }: NameConfirmationPrompt,
+  { confirm: given, noInput }: NameConfirmationOptions,
   console: Console,
 ): Promise<boolean> {
   if (given === name) return true;
@@ -121,7 +121,7 @@ export async function confirmByName(
     });
   if (given !== undefined) throw refuse(`--confirm ${given} is another name`);
   if (noInput || !console.canAsk) throw refuse(noInput ? '--no-input' : 'No terminal');
-  console.writeTalk(
+  console.writeStderr(
     `${items.map((line) => `  ${line}\n`).join('')}${text} ${isFinal ? 'This cannot be undone: type' : 'Type'} ${name} to do it: `,
   );
   const answer = await console.readLine();

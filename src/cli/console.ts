@@ -28,7 +28,7 @@ export interface Console {
   /** Writes a footer or a suggested next step to stderr, on a terminal only. */
   hint(line: string): void;
   /** Writes text to stderr without a newline. It may begin with `ERASE_LINE`. */
-  writeTalk(text: string): void;
+  writeStderr(text: string): void;
   /** Reads the next line of stdin. Resolves to undefined at EOF. */
   readLine(): Promise<string | undefined>;
   /** Reads the next line of stdin with echo turned off. */
@@ -74,7 +74,7 @@ export function openConsole(
       }),
     say,
     hint: (line) => (isTerminal && stderr.isTTY === true ? say(line) : undefined),
-    writeTalk,
+    writeStderr: writeTalk,
     readLine,
     readSecret,
   };

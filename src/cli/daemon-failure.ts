@@ -3,10 +3,10 @@
  * (systemd's RestartPreventExitStatus). Transient errors, such as a port in use or a locked directory, still exit with
  * 1.
  */
-import { MesoError, type MesoErrorCode, NEEDS_MENDING_STATUS } from '../base/error.js';
+import { MesoError, type MesoErrorCode, CONFIG_ERROR_EXIT_STATUS } from '../base/error.js';
 import { CommandFailure } from './command-failure.js';
 
-const NEEDS_MENDING: ReadonlySet<MesoErrorCode> = new Set([
+const PERMANENT_ERROR_CODES: ReadonlySet<MesoErrorCode> = new Set([
   'NOT_LINUX',
   'ISOLATION_MISSING',
   'SQLITE_MISSING',
@@ -17,12 +17,12 @@ const NEEDS_MENDING: ReadonlySet<MesoErrorCode> = new Set([
 ]);
 
 /** Runs a daemon and rethrows its error, with the dedicated exit status if a restart cannot fix it. */
-export async function withDaemonStatus(run: () => Promise<void>): Promise<void> {
+export async function withDaemonExitStatus(run: () => Promise<void>): Promise<void> {
   try {
     await run();
   } catch (error) {
-    if (!(error instanceof MesoError) || !NEEDS_MENDING.has(error.code)) throw error;
+    if (!(error instanceof MesoError) || !PERMANENT_ERROR_CODES.has(error.code)) throw error;
     const { code, message, details, suggestions } = error;
-    throw new CommandFailure(code, message, NEEDS_MENDING_STATUS, { cause: error, details, suggestions });
+    throw new CommandFailure(code, message, CONFIG_ERROR_EXIT_STATUS, { cause: error, details, suggestions });
   }
 }

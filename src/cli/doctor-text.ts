@@ -5,7 +5,7 @@ import { wantsColor } from './color.js';
 import { formatTable } from './table.js';
 
 /** State labels with a symbol and a word, so that they are readable without colour. */
-const WORD: Readonly<Record<DoctorState, string>> = {
+const STATE_LABELS: Readonly<Record<DoctorState, string>> = {
   ok: 'ok',
   warning: '! warning',
   missing: 'x missing',
@@ -23,7 +23,7 @@ export function formatDoctorReport(report: DoctorReport, stream: NodeJS.WriteStr
   const section = (title: string, rows: readonly DoctorRow[]): string[] => {
     const [head = '', ...lines] = formatTable(
       [title, 'STATE', 'FOUND'],
-      rows.map((row) => [row.name, WORD[row.state], row.found]),
+      rows.map((row) => [row.name, STATE_LABELS[row.state], row.found]),
     );
     const colored = lines.map((line, i) => {
       const row = rows[i];

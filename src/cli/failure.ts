@@ -10,7 +10,7 @@ import { withoutSecrets } from '../security/tokens/pasted.js';
 import { CommandFailure } from './command-failure.js';
 import type { Errors } from './oclif.js';
 
-export interface Failure {
+export interface FailureReport {
   /** A MesoErrorCode, or USAGE. */
   readonly code: string;
   readonly message: string;
@@ -24,7 +24,7 @@ export interface Failure {
 const USAGE_STATUS = 2;
 
 /** Classifies a thrown value. Returns undefined for a deliberate `exit`, which prints nothing. */
-export function findFailure(thrown: unknown): Failure | undefined {
+export function toFailureReport(thrown: unknown): FailureReport | undefined {
   if (isOclifError(thrown) && thrown.code === 'EEXIT') return undefined;
   const stack = thrown instanceof Error ? thrown.stack : undefined;
   if (thrown instanceof MesoError)
@@ -56,7 +56,7 @@ export function isOclifError(thrown: unknown): thrown is Errors.CLIError & { rea
   return thrown instanceof Error && 'oclif' in thrown;
 }
 
-function usageFailure(error: Errors.CLIError, stack: string | undefined): Failure {
+function usageFailure(error: Errors.CLIError, stack: string | undefined): FailureReport {
   return {
     code: 'USAGE',
     message: lowerFirst(error.message),
@@ -68,7 +68,7 @@ function usageFailure(error: Errors.CLIError, stack: string | undefined): Failur
 }
 
 /** Formats a failure as text, with tokens redacted. Suggestions and the code come last, where the user looks first. */
-export function formatFailure(failure: Failure, options: { readonly debug: boolean }): string {
+export function formatFailure(failure: FailureReport, options: { readonly debug: boolean }): string {
   const code = `${failure.code} ${failure.exitStatus}`;
   // Text from servers and files may contain terminal escape sequences.
   const lines = `Error: ${failure.message}`.split('\n').map(sanitize);
@@ -80,7 +80,7 @@ export function formatFailure(failure: Failure, options: { readonly debug: boole
 }
 
 /** Formats a failure as a single line of JSON. */
-export function formatFailureJson(failure: Failure): string {
+export function formatFailureJson(failure: FailureReport): string {
   const { code, message, details, suggestions, exitStatus } = failure;
   const error = { code, message, details, try: suggestions, exit: exitStatus };
   return `${escapeControls(withoutSecrets(JSON.stringify({ error }, jsonSafe)))}\n`;

@@ -10,7 +10,7 @@ export function readFlagFile(flag: string, path: string): string {
   try {
     return readTextFileSync(path);
   } catch (error) {
-    throw badFile(flag, path, messageOf(error), error);
+    throw invalidFlagFileError(flag, path, messageOf(error), error);
   }
 }
 
@@ -20,10 +20,10 @@ export async function readFlagInput(flag: string, path: string): Promise<string>
     // Opening /dev/stdin would fail if stdin is a socket.
     return await (path === STDIN ? readText(process.stdin) : readTextFile(path));
   } catch (error) {
-    throw badFile(flag, path, messageOf(error), error);
+    throw invalidFlagFileError(flag, path, messageOf(error), error);
   }
 }
 
-export function badFile(flag: string, path: string, why: string, cause?: unknown): MesoError {
+export function invalidFlagFileError(flag: string, path: string, why: string, cause?: unknown): MesoError {
   return new MesoError('BAD_INPUT', `${flag} ${path}: ${why}`, { cause, details: { flag, path } });
 }

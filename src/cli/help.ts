@@ -4,7 +4,7 @@
  */
 
 import type { HelpExtras } from './base-command.js';
-import { briefOfTopic } from './brief.js';
+import { shortenTopicDescription } from './brief.js';
 import { HELP_TOPICS, type HelpBlock, type HelpTopic, ROOT_EXAMPLES, ROOT_SUMMARY } from './help-topics.js';
 import { type Command, Help, type Interfaces } from './oclif.js';
 import { unknownCommand } from './unknown-command.js';
@@ -132,9 +132,9 @@ export class MesoctlHelp extends Help {
       // List `snapshot save` and `snapshot restore` once, as `snapshot`.
       const verbs = [...new Set(own.map(({ id }) => id.slice(noun.length + 1).split(':')[0] ?? ''))];
       const description = this.config.topics.find(({ name }) => name === noun)?.description ?? '';
-      const [name, brief] = [`${noun.padEnd(11)} `, briefOfTopic(description)];
-      const room = Math.min(VERBS_WIDTH, WIDTH - name.length - brief.length - 4);
-      return verbs.length === 0 ? [] : [[`${name}${inOneLine(verbs, room)}`, brief]];
+      const [name, brief] = [`${noun.padEnd(11)} `, shortenTopicDescription(description)];
+      const width = Math.min(VERBS_WIDTH, WIDTH - name.length - brief.length - 4);
+      return verbs.length === 0 ? [] : [[`${name}${inOneLine(verbs, width)}`, brief]];
     });
   }
 

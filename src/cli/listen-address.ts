@@ -15,7 +15,7 @@ export interface ListenFlags {
  * Returns the address to listen on. `danger` explains the risk of a non-loopback address in the error. Throws BAD_INPUT
  * or ADDRESS_NOT_ALLOWED.
  */
-export function endpointOf({ insecure, listen: text }: ListenFlags, danger: string): Endpoint {
+export function parseListenEndpoint({ insecure, listen: text }: ListenFlags, danger: string): Endpoint {
   const [, host = '', zero] = /^(.+):(0+)$/.exec(text) ?? [];
   const address: Address | undefined = zero === undefined ? parsed(text) : { ...parsed(host), port: 0 };
   const { port } = address;

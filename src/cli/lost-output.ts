@@ -2,7 +2,7 @@
 import { MesoError, messageOf } from '../base/error.js';
 
 /** A write to stdout failed, usually on a full disk. */
-export function lostOutput(error: unknown): MesoError {
+export function stdoutWriteError(error: unknown): MesoError {
   return new MesoError('DISK', `the output cannot be written: ${messageOf(error)}`, { cause: error });
 }
 

@@ -19,24 +19,24 @@ const INSTALL_AGAIN = 'install mesoctl again';
  * Checks the requirements of commands that use the supervisor: agents, and masters run as child processes. A standalone
  * master does not need Linux. Throws NOT_LINUX or SQLITE_MISSING.
  */
-export async function needLinux(command: string): Promise<void> {
+export async function requireLinux(command: string): Promise<void> {
   const { platform } = process;
   if (platform !== 'linux')
     throw new MesoError('NOT_LINUX', `"mesoctl ${command}" needs Linux, and this is ${SYSTEMS[platform] ?? platform}`, {
       details: { platform },
       suggestions: ['the same on Linux, and here: mesoctl context add NAME --master HOST:PORT'],
     });
-  await needSqlite(command);
+  await requireSqlite(command);
 }
 
 /** Throws SQLITE_MISSING if SQLite cannot be loaded. */
-export async function needSqlite(command: string): Promise<void> {
+export async function requireSqlite(command: string): Promise<void> {
   if (isNodeTooOld())
     throw missing(command, [`Node ${process.versions.node} is too old for it`, `Node ${NEWER_SQLITE.node} or newer`]);
   try {
     (await import('./sqlite-probe.js')).probeSqlite();
   } catch (error) {
-    throw missing(command, explainSqlite(error, { isOneFile: isSea() }), error);
+    throw missing(command, explainSqliteLoadError(error, { isOneFile: isSea() }), error);
   }
 }
 
@@ -46,7 +46,7 @@ type Explanation = readonly [reason: string, remedy: string];
  * Returns the cause and fix of a SQLite load failure. It matches message text, because Node and the dynamic loader use
  * one code for all such failures.
  */
-export function explainSqlite(error: unknown, { isOneFile }: { readonly isOneFile: boolean }): Explanation {
+export function explainSqliteLoadError(error: unknown, { isOneFile }: { readonly isOneFile: boolean }): Explanation {
   const message = messageOf(error);
   const { code = '' } = error as NodeJS.ErrnoException;
   const install = (remedy: string) =>

@@ -3,11 +3,11 @@
  * data. Messages and errors go to stderr, even with `--json`.
  */
 import { setImmediate } from 'node:timers/promises';
-import { joinSortValue, moveLeadingFlags, plainDashes, wantsDebug, wantsJson } from './arguments.js';
-import { findFailure, formatFailure, formatFailureJson, isOclifError } from './failure.js';
-import { lostOutput } from './lost-output.js';
+import { joinSortValue, moveLeadingFlags, normalizeDashes, wantsDebug, wantsJson } from './arguments.js';
+import { toFailureReport, formatFailure, formatFailureJson, isOclifError } from './failure.js';
+import { stdoutWriteError } from './lost-output.js';
 import { type Interfaces, run, settings } from './oclif.js';
-import { translateUsualNames } from './usual-names.js';
+import { expandAliases } from './usual-names.js';
 
 export { knownConfig } from './known-config.js';
 
@@ -19,8 +19,8 @@ const SIGPIPE_STATUS = 141;
  * file in bin/ from which oclif discovers it.
  */
 export async function main(options: Interfaces.LoadOptions): Promise<never> {
-  const argv = joinSortValue(translateUsualNames(moveLeadingFlags(plainDashes(process.argv.slice(2)))));
-  endWithoutOutput(argv);
+  const argv = joinSortValue(expandAliases(moveLeadingFlags(normalizeDashes(process.argv.slice(2)))));
+  exitOnStdoutError(argv);
   // Keep oclif from loading TypeScript sources because of NODE_ENV. Only bin/dev.js runs the sources.
   if (!import.meta.url.endsWith('.ts')) settings.enableAutoTranspile = false;
   try {
@@ -36,7 +36,7 @@ export async function main(options: Interfaces.LoadOptions): Promise<never> {
 
 /** Prints the failure; returns the exit status. */
 function report(thrown: unknown, argv: readonly string[]): number {
-  const failure = findFailure(thrown);
+  const failure = toFailureReport(thrown);
   if (failure === undefined) return isOclifError(thrown) ? (thrown.oclif.exit ?? 0) : 0;
   process.stderr.write(
     wantsJson(argv) ? formatFailureJson(failure) : formatFailure(failure, { debug: wantsDebug(argv) }),
@@ -49,12 +49,12 @@ function report(thrown: unknown, argv: readonly string[]): number {
  * as a full disk. It replaces oclif's listener, which ignores a closed pipe and turns other errors into uncaught
  * exceptions.
  */
-function endWithoutOutput(argv: readonly string[]): void {
+function exitOnStdoutError(argv: readonly string[]): void {
   process.stdout.removeAllListeners('error');
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     // A command that must clean up first installs its own listener.
     if (process.stdout.listenerCount('error') > 1) return;
-    process.exit(error.code === 'EPIPE' ? SIGPIPE_STATUS : report(lostOutput(error), argv));
+    process.exit(error.code === 'EPIPE' ? SIGPIPE_STATUS : report(stdoutWriteError(error), argv));
   });
 }
 

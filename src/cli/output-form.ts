@@ -1,10 +1,10 @@
 /** Selects a command's output format (`-o`, `--json`) and serializes JSON and YAML. */
 import { MesoError } from '../base/error.js';
 
-export type OutputForm = 'table' | 'wide' | 'json' | 'yaml' | 'name';
+export type OutputFormat = 'table' | 'wide' | 'json' | 'yaml' | 'name';
 
 /** Returns the output format, treating `--json` as `-o json`. Throws BAD_INPUT if the two conflict. */
-export function outputFormOf(flags: { readonly output?: OutputForm | undefined; readonly json: boolean }): OutputForm {
+export function outputFormatOf(flags: { readonly output?: OutputFormat | undefined; readonly json: boolean }): OutputFormat {
   if (flags.json && flags.output !== undefined && flags.output !== 'json')
     throw new MesoError('BAD_INPUT', `--json and -o ${flags.output} ask for different things`, {
       suggestions: ['one of the two'],

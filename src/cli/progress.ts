@@ -7,7 +7,7 @@ import { type Console, ERASE_LINE } from './console.js';
 const FIRST_AFTER_MS = 1_000;
 const REPAINT_MS = 1_000;
 /** Minimum interval between redraws when the text changes rapidly. */
-const REST_MS = 100;
+const MIN_REPAINT_INTERVAL_MS = 100;
 const LINE_EVERY_MS = 10_000;
 
 export class Progress {
@@ -34,13 +34,13 @@ export class Progress {
 
   update(text: string): void {
     this.#text = text;
-    if (this.#isPainted && this.#nowMs() - this.#paintedMs >= REST_MS) this.#paint();
+    if (this.#isPainted && this.#nowMs() - this.#paintedMs >= MIN_REPAINT_INTERVAL_MS) this.#paint();
   }
 
   /** Stops the indicator and erases its line. */
   end(): void {
     clearTimeout(this.#timer);
-    if (this.#isPainted) this.#console.writeTalk(ERASE_LINE);
+    if (this.#isPainted) this.#console.writeStderr(ERASE_LINE);
     this.#isPainted = false;
   }
 
@@ -54,7 +54,7 @@ export class Progress {
   #paint(): void {
     this.#isPainted = true;
     this.#paintedMs = this.#nowMs();
-    this.#console.writeTalk(`${ERASE_LINE}${this.#line()}`);
+    this.#console.writeStderr(`${ERASE_LINE}${this.#line()}`);
   }
 
   #printChange(): void {

@@ -3,7 +3,7 @@
  * spaces and its parts may be other IDs. References from stdin must match exactly; only typed ones may be partial.
  */
 import { MesoError } from '../base/error.js';
-import { textOf } from '../base/system/read-text.js';
+import { decodeTextOrThrow } from '../base/system/read-text.js';
 import { splitList } from '../base/text/split-list.js';
 
 export interface Reference {
@@ -37,5 +37,5 @@ async function readLines(stdin: AsyncIterable<Buffer | string>): Promise<readonl
     if (size > MAX_STDIN_BYTES) throw new MesoError('BAD_INPUT', 'more ids on stdin than can be meant');
     chunks.push(bytes);
   }
-  return splitList(textOf(Buffer.concat(chunks)), /\n/);
+  return splitList(decodeTextOrThrow(Buffer.concat(chunks)), /\n/);
 }

@@ -4,18 +4,18 @@
  */
 import { unreachable } from '../base/assert.js';
 import { MesoError } from '../base/error.js';
-import type { AgentEnd } from '../daemon/agent/agent-handle.js';
+import type { AgentExit } from '../daemon/agent/agent-handle.js';
 import { startAgent } from '../daemon/agent/main.js';
 import { type ConfigSources, loadAgentConfig } from '../daemon/config/load-config.js';
 import { runDaemon } from '../daemon/lifecycle/run-daemon.js';
-import { takeAgentUmask } from '../daemon/lifecycle/umask.js';
-import { withDaemonStatus } from './daemon-failure.js';
-import { needLinux } from './machine-needs.js';
+import { setAgentUmask } from '../daemon/lifecycle/umask.js';
+import { withDaemonExitStatus } from './daemon-failure.js';
+import { requireLinux } from './machine-needs.js';
 import { createDaemonLogger } from './terminal-logger.js';
 
 export async function runAgent(sources: ConfigSources, debug: boolean): Promise<void> {
-  await withDaemonStatus(() => needLinux('agent join'));
-  takeAgentUmask();
+  await withDaemonExitStatus(() => requireLinux('agent join'));
+  setAgentUmask();
   const { config, warnings } = loadAgentConfig(sources);
   const logger = createDaemonLogger('mesoctl-agent', debug ? 'debug' : config.logLevel);
   for (const warning of warnings) logger.warn({}, warning);
@@ -24,11 +24,11 @@ export async function runAgent(sources: ConfigSources, debug: boolean): Promise<
   const onUnregister = () => unregister();
   process.on('SIGUSR1', onUnregister);
   try {
-    await withDaemonStatus(() =>
+    await withDaemonExitStatus(() =>
       runDaemon(async (signal) => {
         const agent = await startAgent(config, logger, signal);
         unregister = () => void agent.unregister();
-        return { ended: agent.ended.then(judgeEnd), stop: () => agent.stop() };
+        return { ended: agent.ended.then(throwIfAbnormalExit), stop: () => agent.stop() };
       }),
     );
   } finally {
@@ -37,7 +37,7 @@ export async function runAgent(sources: ConfigSources, debug: boolean): Promise<
 }
 
 /** Throws if the agent stopped for a reason that needs an operator's attention. */
-function judgeEnd(end: AgentEnd): void {
+function throwIfAbnormalExit(end: AgentExit): void {
   switch (end.kind) {
     case 'stopped':
     case 'unregistered':

@@ -3,22 +3,22 @@
  * Cluster and isolation details go to stderr.
  */
 
-import { accountName } from '../base/system/account.js';
+import { currentUserName } from '../base/system/account.js';
 import type { LogLevel } from '../base/system/logger.js';
 import { sh } from '../base/text/shell-word.js';
 import { type DevCluster, startDevCluster } from '../daemon/dev/dev-cluster.js';
-import { takeAgentUmask } from '../daemon/lifecycle/umask.js';
+import { setAgentUmask } from '../daemon/lifecycle/umask.js';
 import { formatAddress } from '../net/address.js';
-import { describeLosses } from '../runtime/isolators/losses.js';
+import { describeMissingIsolation } from '../runtime/isolators/losses.js';
 import { parseFaults } from './dev/fault-plan.js';
 import { runFaults } from './dev/run-faults.js';
-import { checkLocal, type LocalCommand, runLocal } from './dev/run-local.js';
+import { validateLocalCommand, type LocalCommand, runLocal } from './dev/run-local.js';
 import { Interrupts } from './interrupts.js';
 import { exitStatusOfAll } from './launch/report-result.js';
 import { launchOf } from './launch/requested-launch.js';
 import { parseTaskRequest, type TaskRequest, type TaskRequestInput } from './launch/task-request.js';
 import { TaskRun } from './launch/task-run.js';
-import { needLinux } from './machine-needs.js';
+import { requireLinux } from './machine-needs.js';
 import { type Output, openOutput } from './task/output.js';
 import { createDaemonLogger } from './terminal-logger.js';
 
@@ -44,23 +44,23 @@ export interface DevOptions {
 
 /** The first signal kills the task and the second stops waiting for it. A third exits without cleanup. */
 const INTERRUPT_STAGES = 2;
-const STANDING_PORT = 5050;
+const DEFAULT_PORT = 5050;
 
 /** Runs the task in `input`, or keeps the cluster up until a signal if there is none. Returns the exit status. */
 export async function runDev(input: TaskRequestInput | undefined, options: DevOptions): Promise<number> {
-  await needLinux('dev');
+  await requireLinux('dev');
   const request =
-    input === undefined ? undefined : parseTaskRequest(input, { userName: accountName(), env: process.env });
-  if (options.local) checkLocal(input);
+    input === undefined ? undefined : parseTaskRequest(input, { userName: currentUserName(), env: process.env });
+  if (options.local) validateLocalCommand(input);
   const plan = options.faults === undefined ? [] : parseFaults(options.faults);
-  const umask = takeAgentUmask();
+  const umask = setAgentUmask();
   const interrupts = new Interrupts(INTERRUPT_STAGES);
   const output = openOutput(interrupts);
   const level: LogLevel = options.debug ? 'debug' : 'error';
   try {
     const cluster = await startDevCluster({
       agents: options.agents,
-      port: options.port ?? (request === undefined ? STANDING_PORT : 0),
+      port: options.port ?? (request === undefined ? DEFAULT_PORT : 0),
       logger: createDaemonLogger('mesoctl-dev', level),
       dockerRegistry: options.dockerRegistry,
       dockerSocket: options.dockerSocket,
@@ -88,7 +88,7 @@ export async function runDev(input: TaskRequestInput | undefined, options: DevOp
   }
 }
 
-interface Surroundings {
+interface DevRunContext {
   readonly options: DevOptions;
   readonly interrupts: Interrupts;
   readonly output: Output;
@@ -97,7 +97,7 @@ interface Surroundings {
 async function runAsTask(
   { master: { ip: host, port } }: DevCluster,
   request: TaskRequest,
-  { interrupts, options, output: { say, write } }: Surroundings,
+  { interrupts, options, output: { say, write } }: DevRunContext,
 ): Promise<number> {
   interrupts
     .stage(0)
@@ -146,5 +146,5 @@ function describeIsolation({ isolation: { isolation, reduced } }: DevCluster, { 
   say(`isolation ${isolation.join(',')}`);
   if (reduced.length === 0) return;
   const lost = reduced.map(({ isolator }) => isolator);
-  say(`reduced: without ${describeLosses(lost)}; mesoctl doctor says why and what to do`);
+  say(`reduced: without ${describeMissingIsolation(lost)}; mesoctl doctor says why and what to do`);
 }

@@ -2,12 +2,12 @@
 import { type ConfigSources, loadMasterConfig } from '../daemon/config/load-config.js';
 import { runDaemon } from '../daemon/lifecycle/run-daemon.js';
 import { startMaster } from '../daemon/master/main.js';
-import { withDaemonStatus } from './daemon-failure.js';
-import { needSqlite } from './machine-needs.js';
+import { withDaemonExitStatus } from './daemon-failure.js';
+import { requireSqlite } from './machine-needs.js';
 import { createDaemonLogger } from './terminal-logger.js';
 
 export async function runMaster(sources: ConfigSources, debug: boolean): Promise<void> {
-  await withDaemonStatus(() => needSqlite('master start'));
+  await withDaemonExitStatus(() => requireSqlite('master start'));
   const { config, warnings } = loadMasterConfig(sources);
   const logger = createDaemonLogger('mesoctl-master', debug ? 'debug' : config.logLevel);
   for (const warning of warnings) logger.warn({}, warning);
@@ -15,7 +15,7 @@ export async function runMaster(sources: ConfigSources, debug: boolean): Promise
   const ignore = () => logger.warn({}, 'ignoring SIGUSR1, which only an agent handles; use SIGTERM to stop a master');
   process.on('SIGUSR1', ignore);
   try {
-    await withDaemonStatus(() => runDaemon((signal) => startMaster(config, logger, { signal })));
+    await withDaemonExitStatus(() => runDaemon((signal) => startMaster(config, logger, { signal })));
   } finally {
     process.removeListener('SIGUSR1', ignore);
   }

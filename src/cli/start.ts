@@ -1,10 +1,10 @@
 /** The first module of the command line. It loads the rest from the code cache, because compiling takes longer than most commands. */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { describeAccount } from '../base/system/account.js';
+import { setUserEnvDefaults } from '../base/system/account.js';
 import { loadFile } from '../base/system/cached-code.js';
 import type * as completion from './completion/main.js';
-import { hideToken } from './hide-token.js';
+import { redactProcessTitle } from './hide-token.js';
 import type * as program from './main.js';
 
 // The build writes the code cache with these (tools/keep-code.mjs).
@@ -14,8 +14,8 @@ const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 
 /** Runs the CLI and exits the process. */
 export async function start(): Promise<never> {
-  hideToken();
-  describeAccount(process.env);
+  redactProcessTitle();
+  setUserEnvDefaults(process.env);
   const load = (path: string) => loadFile(join(ROOT, 'dist', path));
   if (process.argv[2] === '__complete') {
     // Completion must respond between keystrokes, so it skips loading oclif.

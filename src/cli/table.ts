@@ -1,5 +1,5 @@
 /** Small tables of plain commands: two spaces between columns, no borders, one record a line. Pure. */
-import { padEndTo, padStartTo, sanitize, widthOf } from '../views/text/width.js';
+import { padEndTo, padStartTo, sanitize, displayWidth } from '../views/text/width.js';
 
 export interface TableHead {
   readonly head: string;
@@ -15,7 +15,7 @@ export function formatTable(
   const titles = heads.map((head) => (typeof head === 'string' ? head : head.head));
   const cells = [titles, ...rows.map((row) => row.map((cell) => (cell === '' ? '-' : sanitize(cell))))];
   const widths = heads.map((_, column) =>
-    cells.reduce((widest, row) => Math.max(widest, widthOf(row[column] ?? '')), 0),
+    cells.reduce((widest, row) => Math.max(widest, displayWidth(row[column] ?? '')), 0),
   );
   return cells.map((row) =>
     row

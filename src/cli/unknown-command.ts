@@ -3,11 +3,11 @@
  * default export (`oclif.hooks` in package.json), and help calls `unknownCommand`.
  */
 
-import { mistakesIn } from '../base/text/nearest.js';
+import { typoDistance } from '../base/text/nearest.js';
 import { sh } from '../base/text/shell-word.js';
 import { Errors, type Hook, type Interfaces } from './oclif.js';
 import { needsCommand } from './usage-error.js';
-import { commandsMeantBy } from './usual-names.js';
+import { suggestEquivalentCommands } from './usual-names.js';
 
 /** Commands that stop tasks or delete data. Similar spelling is never a reason to suggest one of them. */
 const DESTRUCTIVE =
@@ -29,7 +29,7 @@ export function unknownCommand(words: readonly string[], config: Interfaces.Conf
   const nouns = [...new Set(commands.flatMap(([noun = '', verb]) => (verb === undefined ? [] : [noun])))];
   const noun = nouns.find((one) => one === words[0]);
   const typed = words.slice(0, noun === undefined ? 1 : 2).join(' ');
-  const meant = commandsMeantBy(words);
+  const meant = suggestEquivalentCommands(words);
   if (meant !== undefined)
     return new Errors.CLIError(`there is no command "${typed}"`, { exit: 2, suggestions: [...meant] });
   // A single word may be meant as a noun; several are noun and verb, with arguments.
@@ -64,7 +64,7 @@ function findNearestCommand(words: readonly string[], commands: readonly string[
   for (const command of commands) {
     // A noun that is spelled correctly must not make an unrelated verb look similar.
     const from = command.length > 1 && command[0] === words[0] ? 1 : 0;
-    const mistakes = mistakesIn(words.slice(from, command.length).join(' '), command.slice(from).join(' '));
+    const mistakes = typoDistance(words.slice(from, command.length).join(' '), command.slice(from).join(' '));
     if (mistakes >= fewest) continue;
     nearest = command;
     fewest = mistakes;

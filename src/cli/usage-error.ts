@@ -8,7 +8,7 @@ import { shellCommand } from '../base/text/shell-word.js';
 import { splitAtDoubleDash } from './arguments.js';
 import { Errors } from './oclif.js';
 
-export interface UsedCommand {
+export interface CommandInvocation {
   /** The oclif command ID, such as `task:list`. */
   readonly id: string | undefined;
   readonly flagNames: readonly string[];
@@ -25,7 +25,7 @@ export function needsCommand(usage: string | readonly string[]): boolean {
 
 export function explainUsage(
   error: Errors.CLIError,
-  { id = '', flagNames, needsCommand: isMissing = false, argv = [] }: UsedCommand,
+  { id = '', flagNames, needsCommand: isMissing = false, argv = [] }: CommandInvocation,
 ): Errors.CLIError {
   const command = `mesoctl ${id.replaceAll(':', ' ')}`;
   const { args } = error as { readonly args?: unknown };

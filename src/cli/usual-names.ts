@@ -64,7 +64,7 @@ const OTHER_SUBJECTS: Readonly<Record<string, readonly string[]>> = {
 const DEPLOY = ['mesoctl app deploy FILE'];
 
 /** Words that run no command, with the commands to suggest instead. */
-const MEANT: Readonly<Record<string, readonly string[]>> = {
+const SUGGESTIONS: Readonly<Record<string, readonly string[]>> = {
   get: ['mesoctl task list', 'mesoctl agent list'],
   describe: ['mesoctl task show TASK'],
   start: ['mesoctl master start', 'mesoctl agent join', 'mesoctl task launch -- COMMAND'],
@@ -86,9 +86,9 @@ const MEANT: Readonly<Record<string, readonly string[]>> = {
  * Suggestions for the unknown verbs of each noun. A command that deletes is suggested only for a verb that means
  * deletion.
  */
-const MEANT_VERBS: Readonly<Record<string, typeof MEANT>> = {
+const VERB_SUGGESTIONS: Readonly<Record<string, typeof SUGGESTIONS>> = {
   task: {
-    ...MEANT,
+    ...SUGGESTIONS,
     update: ['mesoctl task resize TASK --mem 2G'],
     restart: ['mesoctl app restart APP', 'mesoctl task launch -- COMMAND'],
   },
@@ -117,7 +117,7 @@ const MEANT_VERBS: Readonly<Record<string, typeof MEANT>> = {
   },
 };
 
-function each(words: readonly string[], commands: readonly string[]): typeof MEANT {
+function each(words: readonly string[], commands: readonly string[]): typeof SUGGESTIONS {
   return Object.fromEntries(words.map((word) => [word, commands]));
 }
 
@@ -125,14 +125,14 @@ function each(words: readonly string[], commands: readonly string[]): typeof MEA
  * Returns suggested equivalents for another tool's command, such as `start` or `task rm`, or undefined if there are
  * none.
  */
-export function commandsMeantBy([noun = '', verb]: readonly string[]): readonly string[] | undefined {
-  const verbs = verb !== undefined && Object.hasOwn(MEANT_VERBS, noun) ? MEANT_VERBS[noun] : undefined;
-  const [table, word] = verbs === undefined ? [MEANT, noun] : [verbs, verb ?? ''];
+export function suggestEquivalentCommands([noun = '', verb]: readonly string[]): readonly string[] | undefined {
+  const verbs = verb !== undefined && Object.hasOwn(VERB_SUGGESTIONS, noun) ? VERB_SUGGESTIONS[noun] : undefined;
+  const [table, word] = verbs === undefined ? [SUGGESTIONS, noun] : [verbs, verb ?? ''];
   return Object.hasOwn(table, word) ? table[word] : undefined;
 }
 
 /** Rewrites aliases such as `ps`, `tasks`, `agents show x`, `offer ls` and `get agents` to mesoctl commands. */
-export function translateUsualNames(argv: readonly string[]): readonly string[] {
+export function expandAliases(argv: readonly string[]): readonly string[] {
   const [first = '', second, ...rest] = argv;
   if (first === 'help' && second !== undefined) return ['help', ...(commandCalled(second) ?? [second]), ...rest];
   if (first === 'ps') return ['task', 'list', ...idsOnly(argv.slice(1))];
@@ -151,7 +151,7 @@ export function translateUsualNames(argv: readonly string[]): readonly string[] 
 }
 
 /** Expands only whole-command aliases. Completion uses it because its command line is unfinished. */
-export function translateCommand(words: readonly string[]): readonly string[] {
+export function expandCommandAlias(words: readonly string[]): readonly string[] {
   const command = commandCalled(words[0] ?? '');
   return command === undefined ? words : [...command, ...words.slice(1)];
 }

@@ -27,7 +27,7 @@ export function parseYamlTexts(text: string, file: string): readonly YamlText[] 
   // Empty input has no documents.
   if (!Array.isArray(documents)) return [];
   for (const { errors } of documents)
-    for (const error of errors) throw faultAt({ file, lines }, error.pos[0], error.message);
+    for (const error of errors) throw parseErrorAt({ file, lines }, error.pos[0], error.message);
   resolveIn(documents, { file, lines });
   const isEmpty = ({ contents }: Document) => contents === null || (isScalar(contents) && contents.value === null);
   return documents.filter((document) => !isEmpty(document)).map((document) => ({ document, lines }));
@@ -40,18 +40,18 @@ export function parseYaml(text: string, file: string, { merge = false, uniqueKey
   const [error] = document.errors;
   if (error === undefined) return { document, lines };
   const why = error.code === 'MULTIPLE_DOCS' ? 'a second document begins, and there is room for one' : error.message;
-  throw faultAt({ file, lines }, error.pos[0], why);
+  throw parseErrorAt({ file, lines }, error.pos[0], why);
 }
 
 /** Resolves aliases and checks that keys are unique. */
-function resolveIn(documents: readonly Document[], source: Parameters<typeof faultAt>[0]): void {
+function resolveIn(documents: readonly Document[], source: Parameters<typeof parseErrorAt>[0]): void {
   resolveAliases(documents, (offset, why) => {
-    throw offset === undefined ? new MesoError('BAD_INPUT', `${source.file}: ${why}`) : faultAt(source, offset, why);
+    throw offset === undefined ? new MesoError('BAD_INPUT', `${source.file}: ${why}`) : parseErrorAt(source, offset, why);
   });
 }
 
 /** Builds a BAD_INPUT error for a text offset, such as `cluster.yaml line 3, column 5: ...`. */
-export function faultAt(
+export function parseErrorAt(
   { file, lines }: { readonly file: string; readonly lines: LineCounter },
   offset: number,
   why: string,

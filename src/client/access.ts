@@ -18,13 +18,13 @@ export interface Access {
 }
 
 /** An `Access` with the TLS verification settings for one node role (master or agent). */
-export interface AccessTo extends Access {
+export interface NodeAccess extends Access {
   /** How the server's certificate is verified. Undefined means plain HTTP. */
   readonly trust: Trust | undefined;
 }
 
 /** Binds `access` to the role that the server's certificate must have. */
-export function accessTo(role: NodeRole, access: Access | undefined): AccessTo | undefined {
+export function accessForRole(role: NodeRole, access: Access | undefined): NodeAccess | undefined {
   if (access === undefined) return undefined;
   const trust = access.authorities && {
     role,

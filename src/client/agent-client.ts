@@ -4,17 +4,17 @@
 import type { Agent, IncomingMessage } from 'node:http';
 import { MesoError } from '../base/error.js';
 import { isRejection } from '../base/rejection.js';
-import { LONGEST_TIMER_MS } from '../base/timer-delay.js';
+import { MAX_TIMER_DELAY_MS } from '../base/timer-delay.js';
 import { type Address, DEFAULT_AGENT_PORT, parseAddress } from '../net/address.js';
-import { keptConnections } from '../net/dial.js';
+import { createConnectionPool } from '../net/dial.js';
 import * as agent from '../wire/gen/agent.js';
 import * as extension from '../wire/gen/mesoctl-agent.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import type { MessageType } from '../wire/schema.js';
-import { type Access, type AccessTo, accessTo } from './access.js';
+import { type Access, type NodeAccess, accessForRole } from './access.js';
 import { readBody, sendRequest } from './http-request.js';
 import { decodeMessage, encodeMessage, type MessageFormat, mediaHeaders } from './message-codec.js';
-import { errorOfFailure, errorOfResponse } from './response-error.js';
+import { errorOfConnectionFailure, errorOfResponse } from './response-error.js';
 
 export interface AgentClientOptions {
   /** The agent's address, as `HOST:PORT` or parsed. `addressOfOffer` extracts it from an offer. */
@@ -44,7 +44,7 @@ const PHYSICAL_FILES = { 'Mesoctl-File-View': 'physical' } as const;
 const CONNECT_TIMEOUT_MS = 3_000;
 const MAX_RESPONSE_BYTES = 512 * 1024 ** 2;
 
-interface AskedApi<Call extends object, Response extends object> {
+interface ApiCallSpec<Call extends object, Response extends object> {
   readonly path: string;
   readonly call: MessageType<Call>;
   readonly response: MessageType<Response>;
@@ -58,7 +58,7 @@ export class AgentClient {
   readonly #address: Address;
   readonly #format: MessageFormat;
   readonly #timeoutMs: number;
-  readonly #access: AccessTo | undefined;
+  readonly #access: NodeAccess | undefined;
   readonly #connections: Agent;
 
   /** Throws BAD_INPUT if the address is invalid. */
@@ -68,8 +68,8 @@ export class AgentClient {
     this.#address = address;
     this.#format = options.format ?? 'protobuf';
     this.#timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
-    this.#access = accessTo('agent', options.access);
-    this.#connections = keptConnections(4, this.#access?.trust);
+    this.#access = accessForRole('agent', options.access);
+    this.#connections = createConnectionPool(4, this.#access?.trust);
   }
 
   get address(): Address {
@@ -80,19 +80,19 @@ export class AgentClient {
   call(call: agent.Call, signal?: AbortSignal): Promise<agent.Response> {
     const what = call.type ?? 'UNKNOWN';
     const isRepeatable = what.startsWith('GET_') || what === 'READ_FILE' || what === 'LIST_FILES';
-    return this.#ask({ path: PATH, call: agent.Call, response: agent.Response, what, isRepeatable }, call, signal);
+    return this.#request({ path: PATH, call: agent.Call, response: agent.Response, what, isRepeatable }, call, signal);
   }
 
   /** Sends an extension API call (docs/extension-api.md#agents). PULL_IMAGE resolves when the pull has finished. */
   callExtension(call: extension.Call, signal?: AbortSignal): Promise<extension.Response> {
     const api = { path: EXTENSION_PATH, call: extension.Call, response: extension.Response };
-    const responseTimeoutMs = call.type === 'PULL_IMAGE' ? LONGEST_TIMER_MS : undefined;
+    const responseTimeoutMs = call.type === 'PULL_IMAGE' ? MAX_TIMER_DELAY_MS : undefined;
     const isRepeatable = ['LIST_IMAGES', 'LIST_NETWORKS', 'CONTAINER_USAGE', 'READ_OUTPUT'].includes(call.type);
-    return this.#ask({ ...api, what: call.type, isRepeatable, responseTimeoutMs }, call, signal);
+    return this.#request({ ...api, what: call.type, isRepeatable, responseTimeoutMs }, call, signal);
   }
 
-  async #ask<Call extends object, Response extends object>(
-    api: AskedApi<Call, Response>,
+  async #request<Call extends object, Response extends object>(
+    api: ApiCallSpec<Call, Response>,
     call: Call,
     signal: AbortSignal | undefined,
   ): Promise<Response> {
@@ -118,7 +118,7 @@ export class AgentClient {
         throw new MesoError('PROTOCOL', `the answer to ${what} cannot be read: ${decoded.message}`);
       return decoded;
     } catch (error) {
-      throw errorOfFailure(error, what, isRepeatable);
+      throw errorOfConnectionFailure(error, what, isRepeatable);
     }
   }
 
@@ -152,7 +152,7 @@ export class AgentClient {
       if (response.status !== 200) throw await errorOfResponse(response, what, 'agent');
       return response.body;
     } catch (error) {
-      throw errorOfFailure(error, what, true);
+      throw errorOfConnectionFailure(error, what, true);
     }
   }
 

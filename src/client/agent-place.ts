@@ -4,23 +4,23 @@ import type { Access } from './access.js';
 import { AgentClient, type AgentClientOptions } from './agent-client.js';
 import type { OperatorClient } from './operator-client.js';
 
-export interface AgentPlace extends Address {
+export interface AgentEndpoint extends Address {
   readonly agentId: string;
 }
 
 /** An agent's endpoint with the credentials to present to it. */
-export interface ReachedAgent extends AgentPlace {
+export interface AgentEndpointWithAccess extends AgentEndpoint {
   readonly access: Access | undefined;
 }
 
-export function reachAgent(cluster: Pick<OperatorClient, 'accessToAgent'>, place: AgentPlace): ReachedAgent {
-  return { ...place, access: cluster.accessToAgent(place.agentId) };
+export function withAgentAccess(cluster: Pick<OperatorClient, 'accessToAgent'>, endpoint: AgentEndpoint): AgentEndpointWithAccess {
+  return { ...endpoint, access: cluster.accessToAgent(endpoint.agentId) };
 }
 
 /** Creates an agent client that has the same permissions as the `cluster` client. */
-export function openAgent(
+export function createAgentClient(
   cluster: Pick<OperatorClient, 'accessToAgent'>,
-  { agentId, host, port }: AgentPlace,
+  { agentId, host, port }: AgentEndpoint,
   options: Omit<AgentClientOptions, 'access' | 'agent'> = {},
 ): AgentClient {
   return new AgentClient({ ...options, agent: { host, port }, access: cluster.accessToAgent(agentId) });

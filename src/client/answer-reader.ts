@@ -4,7 +4,7 @@
  */
 import { HTTPParser } from 'http-parser-js';
 
-export interface Answer {
+export interface ParsedResponse {
   readonly status: number;
   readonly text: string;
   /** True if the server closes the connection after this response and ignores later pipelined calls. */
@@ -15,24 +15,24 @@ const END_OF_HEAD = Buffer.from('\r\n\r\n');
 /** Maximum body size that is retained. Only error responses have a body. */
 const MAX_TEXT_BYTES = 64 * 1024;
 
-export class AnswerReader {
+export class HttpResponseReader {
   readonly #parser = new HTTPParser('RESPONSE');
-  readonly #onAnswer: (answer: Answer) => void;
-  #usual: { readonly bytes: Buffer; readonly answer: Answer } | undefined;
+  readonly #onResponse: (answer: ParsedResponse) => void;
+  #cached: { readonly bytes: Buffer; readonly answer: ParsedResponse } | undefined;
   /** True if the next byte is known to start a response. */
   #isAtStart = true;
   /** The response that the parser has just completed, if it had no body. */
-  #bare: Answer | undefined;
+  #bodyless: ParsedResponse | undefined;
   #heads = 0;
 
-  constructor(onAnswer: (answer: Answer) => void) {
-    this.#onAnswer = onAnswer;
+  constructor(onResponse: (answer: ParsedResponse) => void) {
+    this.#onResponse = onResponse;
     let head = { status: 0, isLast: false };
     let bytes = 0;
     let text: Buffer[] = [];
     this.#parser[HTTPParser.kOnHeadersComplete] = ({ statusCode, shouldKeepAlive }) => {
       [head, bytes, text] = [{ status: statusCode, isLast: !shouldKeepAlive }, 0, []];
-      this.#bare = undefined;
+      this.#bodyless = undefined;
       this.#heads += 1;
     };
     this.#parser[HTTPParser.kOnBody] = (chunk, offset, length) => {
@@ -42,18 +42,18 @@ export class AnswerReader {
     this.#parser[HTTPParser.kOnMessageComplete] = () => {
       if (head.status < 200) return;
       const answer = { status: head.status, text: Buffer.concat(text).toString('utf8'), isLast: head.isLast };
-      if (bytes === 0) this.#bare = answer;
-      onAnswer(answer);
+      if (bytes === 0) this.#bodyless = answer;
+      onResponse(answer);
     };
   }
 
   /** Parses a chunk. Returns an error if it is not valid HTTP. */
   push(chunk: Buffer): Error | undefined {
     for (let at = 0; at < chunk.length; ) {
-      const usual = this.#isAtStart ? this.#usual : undefined;
-      if (usual?.bytes.compare(chunk, at, Math.min(at + usual.bytes.length, chunk.length)) === 0) {
-        at += usual.bytes.length;
-        this.#onAnswer(usual.answer);
+      const cached = this.#isAtStart ? this.#cached : undefined;
+      if (cached?.bytes.compare(chunk, at, Math.min(at + cached.bytes.length, chunk.length)) === 0) {
+        at += cached.bytes.length;
+        this.#onResponse(cached.answer);
         continue;
       }
       const found = chunk.indexOf(END_OF_HEAD, at);
@@ -68,14 +68,14 @@ export class AnswerReader {
   /**
    * The parser does not report where a response ends, so this relies on a bodyless response ending with an empty line.
    */
-  #parse(piece: Buffer, endsWithEmptyLine: boolean): Error | undefined {
-    this.#bare = undefined;
+  #parse(segment: Buffer, endsWithEmptyLine: boolean): Error | undefined {
+    this.#bodyless = undefined;
     this.#heads = 0;
-    const result = this.#parser.execute(piece);
+    const result = this.#parser.execute(segment);
     if (result instanceof Error) return result;
-    const answer = endsWithEmptyLine ? this.#bare : undefined;
+    const answer = endsWithEmptyLine ? this.#bodyless : undefined;
     if (answer !== undefined && this.#isAtStart && this.#heads === 1)
-      this.#usual = { bytes: Buffer.from(piece), answer };
+      this.#cached = { bytes: Buffer.from(segment), answer };
     this.#isAtStart = answer !== undefined;
     return undefined;
   }

@@ -1,6 +1,6 @@
 /** Exponential backoff from `firstMs` to `maxMs`, with jitter so that clients do not retry together. */
 import type { Random } from '../base/random.js';
-import { timerDelay } from '../base/timer-delay.js';
+import { clampTimerDelay } from '../base/timer-delay.js';
 
 export interface BackOffOptions {
   readonly firstMs: number;
@@ -42,7 +42,7 @@ export function pause(ms: number, signal?: AbortSignal): Promise<void> {
       signal?.removeEventListener('abort', finish);
       resolve();
     };
-    const timer = setTimeout(finish, timerDelay(ms));
+    const timer = setTimeout(finish, clampTimerDelay(ms));
     signal?.addEventListener('abort', finish, { once: true });
   });
 }

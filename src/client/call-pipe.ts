@@ -9,15 +9,15 @@
  * - A call's response timeout starts once it has been sent and the previous response has arrived.
  */
 import type { Socket } from 'node:net';
-import { timerDelay } from '../base/timer-delay.js';
+import { clampTimerDelay } from '../base/timer-delay.js';
 import { type Address, formatAddress } from '../net/address.js';
 import { dial } from '../net/dial.js';
-import type { AccessTo } from './access.js';
-import { type Answer, AnswerReader } from './answer-reader.js';
-import { ConnectionFailure, reasonOf } from './http-request.js';
+import type { NodeAccess } from './access.js';
+import { type ParsedResponse, HttpResponseReader } from './answer-reader.js';
+import { ConnectionFailure, describeSocketError } from './http-request.js';
 
-export interface PipeOptions {
-  readonly access?: AccessTo | undefined;
+export interface CallPipelineOptions {
+  readonly access?: NodeAccess | undefined;
   readonly address: Address;
   readonly connectTimeoutMs: number;
   readonly responseTimeoutMs: number;
@@ -27,14 +27,14 @@ export interface PipeOptions {
   readonly onSilent?: (() => void) | undefined;
 }
 
-export interface PipedCall {
+export interface PipelinedCall {
   readonly path: string;
   /** Pass the same object for consecutive calls so that the headers are serialized only once. */
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Uint8Array | string;
 }
 
-export interface PipedAnswer {
+export interface PipelinedResponse {
   readonly status: number;
   readonly address: Address;
   readonly text: string;
@@ -43,23 +43,23 @@ export interface PipedAnswer {
 interface Pending {
   readonly head: Buffer;
   readonly body: Uint8Array;
-  readonly resolve: (answer: PipedAnswer) => void;
+  readonly resolve: (answer: PipelinedResponse) => void;
   readonly reject: (error: unknown) => void;
 }
 
 /** A serialized request head, up to the value of Content-Length. */
-interface Head extends Pick<PipedCall, 'headers' | 'path'> {
+interface Head extends Pick<PipelinedCall, 'headers' | 'path'> {
   readonly authorization: string | undefined;
   readonly bytes: Buffer;
 }
 
 /** Maximum number of calls in flight. Further calls would only queue in the master. */
-const MAX_UNANSWERED = 1_000;
+const MAX_IN_FLIGHT = 1_000;
 /** Soft size limit of one write. Calls that are not yet written are known not to have reached the server. */
 const WRITE_BYTES = 256 * 1024;
 
-export class CallPipe {
-  readonly #options: PipeOptions;
+export class CallPipeline {
+  readonly #options: CallPipelineOptions;
   #socket: Socket | undefined;
   #isConnected = false;
   /**
@@ -75,9 +75,9 @@ export class CallPipe {
   #isFlushDue = false;
   #timer: NodeJS.Timeout | undefined;
   #armedMs = 0;
-  #isEnding = false;
+  #isClosing = false;
 
-  constructor(options: PipeOptions) {
+  constructor(options: CallPipelineOptions) {
     this.#options = options;
   }
 
@@ -86,8 +86,8 @@ export class CallPipe {
     return this.#timer === undefined ? undefined : this.#armedMs;
   }
 
-  send(call: PipedCall): Promise<PipedAnswer> {
-    if (this.#isEnding) return Promise.reject(new ConnectionFailure(this.#options.address, 'connection closed', false));
+  send(call: PipelinedCall): Promise<PipelinedResponse> {
+    if (this.#isClosing) return Promise.reject(new ConnectionFailure(this.#options.address, 'connection closed', false));
     return new Promise((resolve, reject) => {
       const body = typeof call.body === 'string' ? Buffer.from(call.body) : call.body;
       this.#waiting.push({ head: this.#headOf(call), body, resolve, reject });
@@ -102,7 +102,7 @@ export class CallPipe {
 
   /** Closes the connection once all pending calls have settled. */
   end(): void {
-    this.#isEnding = true;
+    this.#isClosing = true;
     this.#finishIfDone();
   }
 
@@ -114,7 +114,7 @@ export class CallPipe {
   }
 
   #finishIfDone(): void {
-    if (!this.#isEnding || this.#sent.length + this.#waiting.length > 0) return;
+    if (!this.#isClosing || this.#sent.length + this.#waiting.length > 0) return;
     this.#disarm();
     this.#socket?.destroy();
     this.#socket = undefined;
@@ -146,7 +146,7 @@ export class CallPipe {
     const parts: Uint8Array[] = [];
     let [taken, size] = [0, 0];
     for (const pending of this.#waiting) {
-      if (this.#sent.length >= MAX_UNANSWERED || size >= WRITE_BYTES) break;
+      if (this.#sent.length >= MAX_IN_FLIGHT || size >= WRITE_BYTES) break;
       const { body, head } = pending;
       const length = endOfHead(body.length);
       parts.push(head, length, body);
@@ -158,7 +158,7 @@ export class CallPipe {
     return taken === 0 ? undefined : Buffer.concat(parts, size);
   }
 
-  #headOf({ headers, path }: PipedCall): Buffer {
+  #headOf({ headers, path }: PipelinedCall): Buffer {
     const authorization = this.#options.access?.authorization?.();
     const last = this.#head;
     if (last?.headers === headers && last.path === path && last.authorization === authorization) return last.bytes;
@@ -181,8 +181,8 @@ export class CallPipe {
     this.#wasIdle = false;
     this.#isSilent = false;
     this.#arm(this.#options.connectTimeoutMs, 'connection');
-    const answers: Answer[] = [];
-    const reader = new AnswerReader((answer) => answers.push(answer));
+    const responses: ParsedResponse[] = [];
+    const reader = new HttpResponseReader((answer) => responses.push(answer));
     socket.once(access?.trust === undefined ? 'connect' : 'secureConnect', () => {
       if (socket.destroyed) return;
       this.#disarm();
@@ -193,7 +193,7 @@ export class CallPipe {
       this.#wasIdle = false;
       const error = reader.push(chunk);
       if (error !== undefined) socket.destroy(error);
-      if (answers.length > 0) this.#onAnswers(answers.splice(0));
+      if (responses.length > 0) this.#onResponses(responses.splice(0));
     });
     socket.on('drain', () => this.#flush());
     let cause: Error | undefined;
@@ -206,9 +206,9 @@ export class CallPipe {
   }
 
   /** Resolves the calls whose responses arrived in one socket read. */
-  #onAnswers(answers: readonly Answer[]): void {
+  #onResponses(responses: readonly ParsedResponse[]): void {
     const { address } = this.#options;
-    for (const { isLast, status, text } of answers) {
+    for (const { isLast, status, text } of responses) {
       this.#sent.shift()?.resolve({ status, text, address });
       if (!isLast) continue;
       this.#waiting.unshift(...this.#sent.splice(0));
@@ -216,13 +216,13 @@ export class CallPipe {
       return;
     }
     if (this.#sent.length > 0) this.#arm(this.#options.responseTimeoutMs, 'answer');
-    else this.#rest();
+    else this.#markIdle();
     this.#flush();
     this.#finishIfDone();
   }
 
   /** Marks the connection as idle, so that it does not keep the process alive. */
-  #rest(): void {
+  #markIdle(): void {
     this.#disarm();
     this.#wasIdle = true;
     this.#socket?.unref();
@@ -240,7 +240,7 @@ export class CallPipe {
         this.#isSilent = what === 'answer';
         this.#socket?.destroy(new Error(`no ${what} within ${ms} ms`));
       });
-    }, timerDelay(ms));
+    }, clampTimerDelay(ms));
     this.#timer = timer;
     this.#armedMs = performance.now();
   }
@@ -256,14 +256,14 @@ export class CallPipe {
    */
   #onClosed(cause: Error | undefined): void {
     this.#disarm();
-    const isThere = this.#isConnected && !this.#isSilent;
+    const isResponsive = this.#isConnected && !this.#isSilent;
     this.#socket = undefined;
     this.#isConnected = false;
-    const reason = cause === undefined ? 'connection closed' : reasonOf(cause);
+    const reason = cause === undefined ? 'connection closed' : describeSocketError(cause);
     const isUnseen = this.#wasIdle && (cause as NodeJS.ErrnoException | undefined)?.code === 'ECONNRESET';
     const failure = (maybeSeen: boolean) => new ConnectionFailure(this.#options.address, reason, maybeSeen, cause);
     for (const { reject } of this.#sent.splice(0)) reject(failure(!isUnseen));
-    if (isThere) this.#flush();
+    if (isResponsive) this.#flush();
     else for (const { reject } of this.#waiting.splice(0)) reject(failure(false));
     if (this.#isSilent) this.#options.onSilent?.();
     this.#finishIfDone();

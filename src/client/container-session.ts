@@ -7,17 +7,17 @@ import { MesoError } from '../base/error.js';
 import { isRejection } from '../base/rejection.js';
 import { type Address, formatAddress } from '../net/address.js';
 import { dialHttp } from '../net/dial.js';
-import { writeOut } from '../net/write-out.js';
+import { writeWithBackPressure } from '../net/write-out.js';
 import * as agent from '../wire/gen/agent.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import { APPLICATION_PROTOBUF, APPLICATION_RECORDIO } from '../wire/media-type.js';
 import { encodeMessage } from '../wire/message-body.js';
 import { encodeRecord } from '../wire/recordio.js';
-import { type Access, accessTo, authorizationHeader } from './access.js';
+import { type Access, accessForRole, authorizationHeader } from './access.js';
 import { readRecords } from './event-records.js';
 import { type HttpResponse, sendRequest } from './http-request.js';
 import { decodeMessage } from './message-codec.js';
-import { errorOfFailure, errorOfResponse } from './response-error.js';
+import { errorOfConnectionFailure, errorOfResponse } from './response-error.js';
 
 export interface SessionOutput {
   readonly name: 'stdout' | 'stderr';
@@ -33,24 +33,24 @@ const CONNECT_TIMEOUT_MS = 3_000;
 const LAUNCH_TIMEOUT_MS = 30_000;
 const CONFLICT = 409;
 /** Inactivity timeout of the output stream: three agent heartbeats. */
-const SILENCE_MS = 100_000;
+const INACTIVITY_TIMEOUT_MS = 100_000;
 
 /** Address of the agent that runs the container, with the credentials for it. */
-export interface SessionPlace extends Address {
+export interface SessionEndpoint extends Address {
   readonly access?: Access | undefined;
 }
 
 /** Sends the call and streams the output until `signal` aborts. Throws the same errors as `AgentClient`. */
 export async function openOutput(
-  place: SessionPlace,
+  endpoint: SessionEndpoint,
   call: OutputCall,
   signal?: AbortSignal,
 ): Promise<AsyncGenerator<SessionOutput>> {
   const what = call.type ?? 'UNKNOWN';
   try {
     const response = await sendRequest({
-      access: accessTo('agent', place.access),
-      address: place,
+      access: accessForRole('agent', endpoint.access),
+      address: endpoint,
       path: PATH,
       headers: {
         'Content-Type': APPLICATION_PROTOBUF,
@@ -65,13 +65,13 @@ export async function openOutput(
     if (response.status !== 200) throw await errorOfResponse(response, what, 'agent');
     return readOutput(response, signal);
   } catch (error) {
-    throw errorOfFailure(error, what, false);
+    throw errorOfConnectionFailure(error, what, false);
   }
 }
 
 /** Decodes the output stream. Throws CONNECTION_LOST if the stream breaks or times out. */
 async function* readOutput(response: HttpResponse, signal?: AbortSignal): AsyncGenerator<SessionOutput> {
-  for await (const records of readRecords(response, { silenceTimeoutMs: () => SILENCE_MS, signal, mayEnd: true }))
+  for await (const records of readRecords(response, { silenceTimeoutMs: () => INACTIVITY_TIMEOUT_MS, signal, mayEnd: true }))
     for (const record of records) {
       const io = decodeMessage(agent.ProcessIO, record, 'protobuf');
       if (isRejection(io)) throw new MesoError('PROTOCOL', io.message);
@@ -94,21 +94,21 @@ export class SessionInput {
    * Create it after `openOutput`, which refreshes the credentials. Once `onFailure` is called, writes are discarded.
    */
   constructor(
-    place: SessionPlace,
+    endpoint: SessionEndpoint,
     containerId: mesos.ContainerID,
     onFailure: (why: InputFailure) => void = () => undefined,
   ) {
     const headers = {
       'Content-Type': APPLICATION_RECORDIO,
       'Message-Content-Type': APPLICATION_PROTOBUF,
-      ...authorizationHeader(place.access),
-      Host: formatAddress(place),
+      ...authorizationHeader(endpoint.access),
+      Host: formatAddress(endpoint),
     };
-    this.#request = dialHttp(place, {
+    this.#request = dialHttp(endpoint, {
       path: PATH,
       method: 'POST',
       headers,
-      trust: accessTo('agent', place.access)?.trust,
+      trust: accessForRole('agent', endpoint.access)?.trust,
     });
     // A response before the request has finished means that the agent accepts no more input.
     const stop = () => {
@@ -158,6 +158,6 @@ export class SessionInput {
   #send(input: agent.Call_AttachContainerInput): Promise<void> {
     if (!this.#isOpen) return Promise.resolve();
     const call: agent.Call = { type: 'ATTACH_CONTAINER_INPUT', attach_container_input: input };
-    return writeOut(this.#request, encodeRecord(encodeMessage('protobuf', agent.Call, call)));
+    return writeWithBackPressure(this.#request, encodeRecord(encodeMessage('protobuf', agent.Call, call)));
   }
 }

@@ -7,11 +7,11 @@
 import type { Agent, IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { MesoError, messageOf } from '../base/error.js';
-import { timerDelay } from '../base/timer-delay.js';
+import { clampTimerDelay } from '../base/timer-delay.js';
 import { type Address, formatAddress } from '../net/address.js';
 import { dialHttp } from '../net/dial.js';
 import { speaksNoTls } from '../net/trust.js';
-import { type AccessTo, authorizationHeader } from './access.js';
+import { type NodeAccess, authorizationHeader } from './access.js';
 
 export interface HttpRequest {
   readonly address: Address;
@@ -28,7 +28,7 @@ export interface HttpRequest {
   readonly isChange?: boolean | undefined;
   /** Connection pool. If undefined, the request gets its own connection. */
   readonly agent?: Agent | undefined;
-  readonly access?: AccessTo | undefined;
+  readonly access?: NodeAccess | undefined;
 }
 
 export interface HttpResponse {
@@ -56,7 +56,7 @@ export class ConnectionFailure extends Error {
 }
 
 /** The server accepted the connection but did not finish the TLS handshake in time, because it is busy or hung. */
-export class LateHandshake extends ConnectionFailure {}
+export class TlsHandshakeTimeout extends ConnectionFailure {}
 
 const REASON_OF_ERRNO: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'refused',
@@ -70,7 +70,7 @@ const REASON_OF_ERRNO: Readonly<Record<string, string>> = {
 };
 
 /** Returns a short human-readable cause for a socket error. */
-export function reasonOf(error: Error): string {
+export function describeSocketError(error: Error): string {
   if (speaksNoTls(error)) return 'it speaks no TLS';
   const { code } = error as NodeJS.ErrnoException;
   return (code === undefined ? undefined : REASON_OF_ERRNO[code]) ?? messageOf(error);
@@ -122,21 +122,21 @@ function send(options: HttpRequest): Promise<HttpResponse> {
         ...(body === undefined ? {} : { 'Content-Length': Buffer.byteLength(body) }),
       },
     });
-    const watch = new RequestWatch(options, (failure) => call.destroy(failure));
+    const watch = new RequestTimeouts(options, (failure) => call.destroy(failure));
     const onAbort = () => call.destroy();
     signal?.addEventListener('abort', onAbort, { once: true });
-    const settle = () => {
+    const cleanUp = () => {
       watch.close();
       signal?.removeEventListener('abort', onAbort);
     };
     call.on('socket', (socket) => watch.onSocket(socket));
     call.once('finish', () => watch.onSent());
     call.once('response', (message) => {
-      settle();
+      cleanUp();
       resolve({ status: message.statusCode ?? 0, headers: message.headers, body: message, address });
     });
     call.on('error', (error) => {
-      settle();
+      cleanUp();
       reject(signal?.aborted === true ? watch.abortedBy(signal.reason) : watch.failureOf(error, call.reusedSocket));
     });
     call.end(body);
@@ -144,7 +144,7 @@ function send(options: HttpRequest): Promise<HttpResponse> {
 }
 
 /** Enforces the timeouts of one request and tracks whether it may have reached the server. */
-class RequestWatch {
+class RequestTimeouts {
   readonly #options: HttpRequest;
   readonly #onExpired: (failure: ConnectionFailure) => void;
   #isConnected = false;
@@ -198,15 +198,15 @@ class RequestWatch {
     const { code } = error as NodeJS.ErrnoException;
     // A server may close an idle connection at the moment it is used again: then it has read nothing of the request.
     const wasIdle = wasReused && code === 'ECONNRESET';
-    return new ConnectionFailure(this.#options.address, reasonOf(error), this.#isConnected && !wasIdle, error);
+    return new ConnectionFailure(this.#options.address, describeSocketError(error), this.#isConnected && !wasIdle, error);
   }
 
   #arm(ms: number, maybeSeen: boolean): void {
     clearTimeout(this.#timer);
     this.#timer = setTimeout(() => {
-      const Failure = this.#isShakingHands ? LateHandshake : ConnectionFailure;
+      const Failure = this.#isShakingHands ? TlsHandshakeTimeout : ConnectionFailure;
       this.#onExpired(new Failure(this.#options.address, `no answer within ${ms} ms`, maybeSeen));
-    }, timerDelay(ms));
+    }, clampTimerDelay(ms));
   }
 }
 
@@ -218,7 +218,7 @@ export async function readBody(
   const fail = (reason: string) => body.destroy(new ConnectionFailure(address, reason, true));
   const timer = setTimeout(
     () => fail(`the answer did not end within ${options.timeoutMs} ms`),
-    timerDelay(options.timeoutMs),
+    clampTimerDelay(options.timeoutMs),
   );
   const chunks: Buffer[] = [];
   let size = 0;

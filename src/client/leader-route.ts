@@ -15,10 +15,10 @@ import { systemClock } from '../base/system/clock.js';
 import { sh } from '../base/text/shell-word.js';
 import { type Address, formatAddress, parseLocation } from '../net/address.js';
 import { UntrustedServer } from '../net/trust.js';
-import { type Access, type AccessTo, accessTo } from './access.js';
+import { type Access, type NodeAccess, accessForRole } from './access.js';
 import { pause } from './back-off.js';
-import { ConnectionFailure, type HttpRequest, type HttpResponse, LateHandshake, sendRequest } from './http-request.js';
-import { errorOfFailure } from './response-error.js';
+import { ConnectionFailure, type HttpRequest, type HttpResponse, TlsHandshakeTimeout, sendRequest } from './http-request.js';
+import { errorOfConnectionFailure } from './response-error.js';
 
 export interface LeaderRouteOptions {
   readonly masters: readonly Address[];
@@ -41,12 +41,12 @@ export type RoutedRequest = Omit<HttpRequest, 'access' | 'address' | 'connectTim
 const DEFAULT_UNREACHABLE_TIMEOUT_MS = 1_500;
 const DEFAULT_LEADER_TIMEOUT_MS = 10_000;
 const LEADER_POLL_MS = 250;
-const LONGEST_HANDSHAKE_MS = 8_000;
+const MAX_HANDSHAKE_MS = 8_000;
 /** A redirect names the leader; more than a few in a row means that the masters disagree. */
 const MAX_HOPS = 3;
 
 /** Why one master did not accept the request. */
-interface Miss {
+interface FailedAttempt {
   readonly address: Address;
   readonly reason: string;
   readonly isAlive: boolean;
@@ -58,25 +58,25 @@ export class LeaderRoute {
   readonly #masters: readonly Address[];
   readonly #connectTimeoutMs: number;
   readonly #leaderTimeoutMs: number;
-  readonly #access: AccessTo | undefined;
+  readonly #access: NodeAccess | undefined;
   /**
    * Extended connect timeouts by master address, cleared when a leader responds. After an election the masters are busy
    * with handshakes, and each abandoned handshake adds another.
    */
   readonly #longerConnectMs = new Map<string, number>();
   #leader: Address | undefined;
-  #doubted: Address | undefined;
+  #suspected: Address | undefined;
 
   constructor(options: LeaderRouteOptions) {
     this.#masters = options.masters;
     const total = options.unreachableTimeoutMs ?? DEFAULT_UNREACHABLE_TIMEOUT_MS;
     this.#connectTimeoutMs = Math.max(100, Math.floor(total / Math.max(1, options.masters.length)));
     this.#leaderTimeoutMs = options.leaderTimeoutMs ?? DEFAULT_LEADER_TIMEOUT_MS;
-    this.#access = accessTo('master', options.access);
+    this.#access = accessForRole('master', options.access);
   }
 
   /** The credentials and TLS settings used for masters. */
-  get access(): AccessTo | undefined {
+  get access(): NodeAccess | undefined {
     return this.#access;
   }
 
@@ -87,7 +87,7 @@ export class LeaderRoute {
 
   /** Marks the cached leader as unresponsive, so that the next request tries the other masters first. */
   doubtLeader(): void {
-    this.#doubted = this.#leader;
+    this.#suspected = this.#leader;
   }
 
   /** Clears the cached leader, so that the next request starts from the configured masters. */
@@ -102,7 +102,7 @@ export class LeaderRoute {
   async send(request: RoutedRequest): Promise<HttpResponse> {
     const startedMs = systemClock.now().monotonicMs;
     for (;;) {
-      const misses: Miss[] = [];
+      const misses: FailedAttempt[] = [];
       const response = await this.#round(request, misses);
       if (response !== undefined) return response;
       const waitedMs = systemClock.now().monotonicMs - startedMs;
@@ -116,24 +116,24 @@ export class LeaderRoute {
   #order(): readonly Address[] {
     const known = this.#leader;
     if (known === undefined) return this.#masters;
-    if (known !== this.#doubted) return [known, ...this.#masters];
+    if (known !== this.#suspected) return [known, ...this.#masters];
     const name = formatAddress(known);
     return [...this.#masters.filter((address) => formatAddress(address) !== name), known];
   }
 
   /** Tries the last known leader, then each master once. */
-  async #round(request: RoutedRequest, misses: Miss[]): Promise<HttpResponse | undefined> {
-    const asked = new Set<string>();
+  async #round(request: RoutedRequest, misses: FailedAttempt[]): Promise<HttpResponse | undefined> {
+    const attempted = new Set<string>();
     const order = this.#order();
     this.#leader = undefined;
-    this.#doubted = undefined;
+    this.#suspected = undefined;
     for (const first of order) {
       let address: Address | undefined = first;
       for (let hop = 0; address !== undefined && hop <= MAX_HOPS; hop++) {
         const name = formatAddress(address);
-        if (asked.has(name)) break;
-        asked.add(name);
-        const answer = await this.#ask(address, request, misses);
+        if (attempted.has(name)) break;
+        attempted.add(name);
+        const answer = await this.#tryMaster(address, request, misses);
         if (answer !== undefined && 'status' in answer) {
           this.#leader = address;
           this.#longerConnectMs.clear();
@@ -148,7 +148,7 @@ export class LeaderRoute {
   /**
    * Tries one master. Returns its response, a redirect target, or undefined after recording the failure in `misses`.
    */
-  async #ask(address: Address, request: RoutedRequest, misses: Miss[]): Promise<HttpResponse | Address | undefined> {
+  async #tryMaster(address: Address, request: RoutedRequest, misses: FailedAttempt[]): Promise<HttpResponse | Address | undefined> {
     const name = formatAddress(address);
     const connectTimeoutMs = this.#longerConnectMs.get(name) ?? this.#connectTimeoutMs;
     let response: HttpResponse;
@@ -158,9 +158,9 @@ export class LeaderRoute {
       response = await sendRequest({ ...request, access: this.#access, address, connectTimeoutMs, isChange });
     } catch (error) {
       if (!(error instanceof ConnectionFailure)) throw error;
-      if (error instanceof LateHandshake && connectTimeoutMs < LONGEST_HANDSHAKE_MS)
-        this.#longerConnectMs.set(name, Math.min(LONGEST_HANDSHAKE_MS, 2 * connectTimeoutMs));
-      if (error.maybeSeen && !request.isRepeatable) throw errorOfFailure(error, request.what, false);
+      if (error instanceof TlsHandshakeTimeout && connectTimeoutMs < MAX_HANDSHAKE_MS)
+        this.#longerConnectMs.set(name, Math.min(MAX_HANDSHAKE_MS, 2 * connectTimeoutMs));
+      if (error.maybeSeen && !request.isRepeatable) throw errorOfConnectionFailure(error, request.what, false);
       const impostor = error.cause instanceof UntrustedServer ? error.cause : undefined;
       misses.push({ address, reason: error.reason, isAlive: false, impostor });
       return undefined;
@@ -182,11 +182,11 @@ export class LeaderRoute {
   }
 }
 
-function describe(misses: readonly Miss[]): string {
+function describe(misses: readonly FailedAttempt[]): string {
   return misses.map(({ address, reason }) => `${formatAddress(address)} (${reason})`).join(', ');
 }
 
-function noMaster(misses: readonly Miss[]): MesoError {
+function noMaster(misses: readonly FailedAttempt[]): MesoError {
   for (const { address, impostor } of misses) if (impostor !== undefined) return untrusted(address, impostor);
   return new MesoError('NO_MASTER', `no master answers. Tried ${describe(misses)}.`, {
     details: { tried: misses.map(({ address, reason }) => ({ address: formatAddress(address), reason })) },
@@ -203,7 +203,7 @@ function untrusted(address: Address, { authority, fault, message }: UntrustedSer
   });
 }
 
-function noLeader(misses: readonly Miss[], waitedMs: number): MesoError {
+function noLeader(misses: readonly FailedAttempt[], waitedMs: number): MesoError {
   const seconds = (waitedMs / 1000).toFixed(1);
   return new MesoError('NO_LEADER', `the masters have had no leader for ${seconds}s: ${describe(misses)}.`, {
     details: { tried: misses.map(({ address, reason }) => ({ address: formatAddress(address), reason })), waitedMs },

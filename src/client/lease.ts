@@ -46,15 +46,15 @@ export interface LeaseSource {
 }
 
 /** Fractions of the TTL: how long the lease is considered held, and when it is renewed. */
-const SURE = 0.8;
-const RENEW = 0.2;
+const SAFE_TTL_FRACTION = 0.8;
+const RENEW_TTL_FRACTION = 0.2;
 /** Retry delays for acquiring the lease and for a failed renewal. */
-const WAIT_MS = 500;
-const AGAIN_MS = 100;
-const LEAST_TIMEOUT_MS = 500;
+const ACQUIRE_RETRY_MS = 500;
+const RENEW_RETRY_MS = 100;
+const MIN_TIMEOUT_MS = 500;
 
 /** Transient errors, which are worth retrying. */
-const PASSING: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>([
+const TRANSIENT_CODES: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>([
   'REFUSED',
   'NO_MASTER',
   'NO_LEADER',
@@ -66,7 +66,7 @@ const PASSING: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>([
 ]);
 
 /** Resolves when the lease is acquired. Rejects with a signal's reason or a non-retryable error. */
-export async function takeLease(source: LeaseSource, name: string, options: LeaseOptions): Promise<Lease> {
+export async function acquireLease(source: LeaseSource, name: string, options: LeaseOptions): Promise<Lease> {
   const { client, clock, namespace } = source;
   const { holder, onWaiting, ttlMs, value } = options;
   const signals = [source.signal, options.signal].filter((each) => each !== undefined);
@@ -82,10 +82,10 @@ export async function takeLease(source: LeaseSource, name: string, options: Leas
       if (!held.lost.aborted) return held;
     } catch (error) {
       signal.throwIfAborted();
-      if (!isPassing(error)) throw error;
+      if (!isTransient(error)) throw error;
       onWaiting?.(error);
     }
-    await pause(WAIT_MS, signal);
+    await pause(ACQUIRE_RETRY_MS, signal);
   }
 }
 
@@ -93,7 +93,7 @@ class HeldLease implements Lease {
   readonly id: string;
   readonly #source: LeaseSource;
   readonly #key: wire.ReleaseLease;
-  readonly #sureMs: number;
+  readonly #safeTtlMs: number;
   readonly #ttlMs: number;
   readonly #lost = new AbortController();
   /** When the last successful acquire or renew call was sent. */
@@ -110,10 +110,10 @@ class HeldLease implements Lease {
     this.#source = source;
     this.#key = { namespace, name, token: lease.token };
     this.#ttlMs = lease.ttl_ms;
-    this.#sureMs = lease.ttl_ms * SURE;
+    this.#safeTtlMs = lease.ttl_ms * SAFE_TTL_FRACTION;
     this.#since = since;
-    this.#watch();
-    void this.#keep();
+    this.#scheduleExpiry();
+    void this.#renewLoop();
   }
 
   get lost(): AbortSignal {
@@ -131,11 +131,11 @@ class HeldLease implements Lease {
   }
 
   /** Renews the lease until it is lost. */
-  async #keep(): Promise<void> {
-    const { client, clock, signal: ending } = this.#source;
+  async #renewLoop(): Promise<void> {
+    const { client, clock, signal: shutdown } = this.#source;
     const { signal } = this.#lost;
-    ending?.addEventListener('abort', () => void this.release().catch(() => undefined), { once: true, signal });
-    let waitMs = this.#ttlMs * RENEW;
+    shutdown?.addEventListener('abort', () => void this.release().catch(() => undefined), { once: true, signal });
+    let waitMs = this.#ttlMs * RENEW_TTL_FRACTION;
     for (;;) {
       await pause(waitMs, signal);
       if (this.lost.aborted) return;
@@ -145,20 +145,20 @@ class HeldLease implements Lease {
         await client.callExtension(call, { signal, timeoutMs: timeoutOf(this.#ttlMs) });
         if (this.lost.aborted) return;
         this.#since = sentAt;
-        this.#watch();
-        waitMs = this.#ttlMs * RENEW;
+        this.#scheduleExpiry();
+        waitMs = this.#ttlMs * RENEW_TTL_FRACTION;
       } catch (error) {
         if (signal.aborted) return;
-        if (!isPassing(error) || error.code === 'REFUSED') {
+        if (!isTransient(error) || error.code === 'REFUSED') {
           this.#lose(messageOf(error));
           return;
         }
-        waitMs = AGAIN_MS;
+        waitMs = RENEW_RETRY_MS;
       }
     }
   }
 
-  #watch(): void {
+  #scheduleExpiry(): void {
     clearTimeout(this.#timer);
     // Timers can fire up to a millisecond early.
     this.#timer = setTimeout(() => this.lost, Math.max(0, this.#leftMs) + 1);
@@ -167,7 +167,7 @@ class HeldLease implements Lease {
 
   get #leftMs(): number {
     const { monotonicMs, unixMs } = this.#source.clock.now();
-    return this.#sureMs - Math.max(monotonicMs - this.#since.monotonicMs, unixMs - this.#since.unixMs);
+    return this.#safeTtlMs - Math.max(monotonicMs - this.#since.monotonicMs, unixMs - this.#since.unixMs);
   }
 
   #lose(why: string): void {
@@ -178,11 +178,11 @@ class HeldLease implements Lease {
 }
 
 /** Whether an error is transient. A 501 is, because a leader too old for leases will be replaced by an upgraded one. */
-function isPassing(error: unknown): error is MesoError {
-  return error instanceof MesoError && (PASSING.has(error.code) || error.details.status === 501);
+function isTransient(error: unknown): error is MesoError {
+  return error instanceof MesoError && (TRANSIENT_CODES.has(error.code) || error.details.status === 501);
 }
 
 /** Returns the timeout of one call, short enough for several attempts within the TTL. */
 function timeoutOf(ttlMs: number): number {
-  return Math.max(LEAST_TIMEOUT_MS, ttlMs * RENEW);
+  return Math.max(MIN_TIMEOUT_MS, ttlMs * RENEW_TTL_FRACTION);
 }

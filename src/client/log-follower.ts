@@ -41,7 +41,7 @@ interface Rotated {
 }
 
 /** A read position. `index` 0 is the live file, and N is `name.N`. */
-interface Place {
+interface ReadPosition {
   readonly index: number;
   readonly offset: number;
   readonly skipped: boolean;
@@ -126,38 +126,38 @@ export class LogFollower {
 
   /** Tries one read. If the log rotated meanwhile, discards the data, keeps the position and returns undefined. */
   async #attempt(before: readonly Rotated[], final: boolean): Promise<LogStep | undefined> {
-    const place = await this.#locate(before);
-    const read = await this.#readFrom(nameAt(this.#name, place.index), place.offset);
-    const isIdle = read !== undefined && place.index === 0 && read.sizeBytes === place.offset && !place.skipped;
+    const position = await this.#locate(before);
+    const read = await this.#readFrom(nameAt(this.#name, position.index), position.offset);
+    const isIdle = read !== undefined && position.index === 0 && read.sizeBytes === position.offset && !position.skipped;
     if (isIdle && !final) return NOTHING;
     const after = await this.#listRotated();
     this.#listing = after;
     if (after === undefined) return AGAIN;
-    if (read === undefined || !isSamePlace(before, after)) return undefined;
-    return this.#take(before, place, read);
+    if (read === undefined || !isSameListing(before, after)) return undefined;
+    return this.#take(before, position, read);
   }
 
   #take(
     listing: readonly Rotated[],
-    place: Place,
+    position: ReadPosition,
     { data, sizeBytes }: { readonly data: readonly Uint8Array[]; readonly sizeBytes: number },
   ): LogStep {
     this.#hasStarted = true;
-    this.#anchor = listing[place.index]?.identity;
+    this.#anchor = listing[position.index]?.identity;
     // The file was truncated in place, which the agent does when a task obstructs rotation.
-    if (place.index === 0 && sizeBytes < place.offset) {
+    if (position.index === 0 && sizeBytes < position.offset) {
       this.#restart();
       return { data: [], skipped: true, isAtEnd: false };
     }
-    this.#offset = place.offset + lengthOf(data);
-    this.#tail = tailOf(place.skipped ? new Uint8Array() : this.#tail, data);
-    const ours = place.index === 0 ? undefined : listing[place.index - 1];
+    this.#offset = position.offset + lengthOf(data);
+    this.#tail = tailOf(position.skipped ? new Uint8Array() : this.#tail, data);
+    const ours = position.index === 0 ? undefined : listing[position.index - 1];
     if (ours !== undefined && this.#offset >= ours.sizeBytes) {
       this.#anchor = ours.identity;
       this.#restart();
-      return { data, skipped: place.skipped, isAtEnd: false };
+      return { data, skipped: position.skipped, isAtEnd: false };
     }
-    return { data, skipped: place.skipped, isAtEnd: place.index === 0 && this.#offset >= sizeBytes };
+    return { data, skipped: position.skipped, isAtEnd: position.index === 0 && this.#offset >= sizeBytes };
   }
 
   #restart(): void {
@@ -165,8 +165,8 @@ export class LogFollower {
     this.#tail = new Uint8Array();
   }
 
-  async #locate(rotated: readonly Rotated[]): Promise<Place> {
-    if (!this.#hasStarted) return this.#firstPlace(rotated);
+  async #locate(rotated: readonly Rotated[]): Promise<ReadPosition> {
+    if (!this.#hasStarted) return this.#initialPosition(rotated);
     const index =
       this.#anchor === undefined ? rotated.length : rotated.findIndex(({ identity }) => identity === this.#anchor);
     if (index === 0) return { index, offset: this.#offset, skipped: false };
@@ -180,7 +180,7 @@ export class LogFollower {
     return { index: rotated.length, offset: 0, skipped: true };
   }
 
-  #firstPlace(rotated: readonly Rotated[]): Place {
+  #initialPosition(rotated: readonly Rotated[]): ReadPosition {
     let missing = this.#lastBytes;
     const sizes = [this.#liveBytes, ...rotated.map(({ sizeBytes }) => sizeBytes)];
     for (const [index, size] of sizes.entries()) {
@@ -191,7 +191,7 @@ export class LogFollower {
     return { ...this.#beginAt(rotated.length, 0), skipped: isWanted && this.#isTruncated };
   }
 
-  #beginAt(index: number, offset: number): Place {
+  #beginAt(index: number, offset: number): ReadPosition {
     this.#beganInside = offset > 0;
     return { index, offset, skipped: false };
   }
@@ -248,7 +248,7 @@ function nameAt(name: string, index: number): string {
   return index === 0 ? name : `${name}.${index}`;
 }
 
-function isSamePlace(before: readonly Rotated[], after: readonly Rotated[]): boolean {
+function isSameListing(before: readonly Rotated[], after: readonly Rotated[]): boolean {
   return before.length === after.length && before[0]?.identity === after[0]?.identity;
 }
 

@@ -15,7 +15,7 @@ export function versionsIn({ members = [] }: Response_Members): readonly MemberV
  * Fetches the version of the first master of `route`. Returns undefined if the response has none. Routing errors
  * propagate.
  */
-export async function askVersion(
+export async function fetchMasterVersion(
   route: LeaderRoute,
   { timeoutMs, signal }: { readonly timeoutMs: number; readonly signal: AbortSignal | undefined },
 ): Promise<string | undefined> {

@@ -1,7 +1,7 @@
 /** Pure functions that select a task's resources from an offer, preserving the offer's resource format. */
 import type { Random } from '../base/random.js';
 import type * as mesos from '../wire/gen/mesos.js';
-import { milliOf, OfferRoom } from './offer-room.js';
+import { scalarToMilli, RemainingOffer } from './offer-room.js';
 
 /** Requested amounts: `cpus` in cores, `mem` and `disk` in MB. */
 export interface ScalarRequest {
@@ -26,7 +26,7 @@ export function takeScalars(
 ): mesos.Resource[] | undefined {
   const amounts = Object.entries(request) as [keyof ScalarRequest, number | undefined][];
   const milli = amounts.map(([name, amount]) => [name, Math.round((amount ?? 0) * MILLI)]);
-  return new OfferRoom(offered, options).takeScalars(Object.fromEntries(milli));
+  return new RemainingOffer(offered, options).takeScalars(Object.fromEntries(milli));
 }
 
 /** Ports selected from an offer, with the corresponding resources. */
@@ -46,7 +46,7 @@ export function takePorts(
   wanted: readonly (number | undefined)[],
   random: Random = LOWEST,
 ): TakenPorts | undefined {
-  return new OfferRoom(offered).takePorts(wanted, { random });
+  return new RemainingOffer(offered).takePorts(wanted, { random });
 }
 
 export function hasPort({ ranges }: mesos.Resource, port: number): boolean {
@@ -59,5 +59,5 @@ export function availableScalar(offered: readonly mesos.Resource[], name: string
     ({ disk, name: other, revocable, shared, type }) =>
       other === name && type === 'SCALAR' && disk === undefined && revocable === undefined && shared === undefined,
   );
-  return plain.reduce((sum, resource) => sum + milliOf(resource), 0) / MILLI;
+  return plain.reduce((sum, resource) => sum + scalarToMilli(resource), 0) / MILLI;
 }

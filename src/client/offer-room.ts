@@ -46,7 +46,7 @@ const NOTHING = { cpus: 0, mem: 0, disk: 0, gpus: 0, ports: 0 };
 /** Number of candidates to examine before accepting a port that `isLastChoice` would avoid. */
 const PORT_TRIES = 8;
 
-export class OfferRoom {
+export class RemainingOffer {
   readonly #reserved = { ...NOTHING };
   readonly #unreserved = { ...NOTHING };
   readonly #all = { ...NOTHING };
@@ -63,7 +63,7 @@ export class OfferRoom {
     if (disk !== undefined || shared !== undefined) return;
     const isReserved = isReservedResource(resource);
     if (type === 'SCALAR' && isScalarName(name) && (revocable !== undefined) === onLoan) {
-      const milli = milliOf(resource);
+      const milli = scalarToMilli(resource);
       this.#scalars[name].push({ resource, isReserved, milli });
       this.#count(name, isReserved, milli);
     }
@@ -180,7 +180,7 @@ export class OfferRoom {
 }
 
 /** Converts a scalar to thousandths, rounding down so that an offer is never overestimated. */
-export function milliOf({ scalar }: mesos.Resource): number {
+export function scalarToMilli({ scalar }: mesos.Resource): number {
   return Math.floor((scalar?.value ?? 0) * MILLI + 1e-6);
 }
 

@@ -6,7 +6,7 @@ import type { Agent, IncomingMessage } from 'node:http';
 import { MesoError, type MesoErrorCode } from '../base/error.js';
 import { isRejection, type Rejection } from '../base/rejection.js';
 import { type Address, formatAddress, parseAddress, parseAddresses } from '../net/address.js';
-import { keptConnections } from '../net/dial.js';
+import { createConnectionPool } from '../net/dial.js';
 import * as master from '../wire/gen/master.js';
 import * as extension from '../wire/gen/mesoctl-api.js';
 import type * as mesos from '../wire/gen/mesos.js';
@@ -14,10 +14,10 @@ import type { MessageType } from '../wire/schema.js';
 import type { Access } from './access.js';
 import { type HttpResponse, readBody } from './http-request.js';
 import { LeaderRoute, type LeaderRouteOptions, type RoutedRequest } from './leader-route.js';
-import { askVersion, type MemberVersion, versionsIn } from './member-versions.js';
+import { fetchMasterVersion, type MemberVersion, versionsIn } from './member-versions.js';
 import { decodeMessage, encodeMessage, type MessageFormat, mediaHeaders } from './message-codec.js';
 import { accessByTicket } from './renewed-access.js';
-import { errorOfExtension, errorOfFailure, errorOfResponse } from './response-error.js';
+import { explainMissingExtensionApi, errorOfConnectionFailure, errorOfResponse } from './response-error.js';
 import { type Disconnected, type HeartbeatOptions, subscribe, subscribeInBatches } from './subscription.js';
 
 export interface OperatorClientOptions extends Omit<LeaderRouteOptions, 'masters'> {
@@ -120,7 +120,7 @@ interface ExchangeOptions extends ChangeOptions {
 }
 
 /** Error codes that mean a master is unavailable. */
-const AWAY: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>(['NO_MASTER', 'NO_LEADER', 'CONNECTION_LOST']);
+const UNAVAILABLE_CODES: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>(['NO_MASTER', 'NO_LEADER', 'CONNECTION_LOST']);
 
 const MASTER_API: Exchange<master.Call, master.Response> = {
   path: API_PATH,
@@ -146,7 +146,7 @@ export class OperatorClient {
     if (isRejection(masters)) throw new MesoError('BAD_INPUT', masters.message);
     this.#options = { ...options, masters };
     this.#route = new LeaderRoute(this.#options);
-    this.#connections = keptConnections(8, this.#route.access?.trust);
+    this.#connections = createConnectionPool(8, this.#route.access?.trust);
     this.#format = options.format ?? 'protobuf';
     this.#timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
   }
@@ -202,7 +202,7 @@ export class OperatorClient {
 
   /** Returns the cluster id, leader and version. Specific to mesoctl. */
   getInfo(options: CallOptions = {}): Promise<extension.Response_Info> {
-    return this.#ask({ type: 'GET_INFO' }, 'info', options);
+    return this.#callForField({ type: 'GET_INFO' }, 'info', options);
   }
 
   /**
@@ -222,7 +222,7 @@ export class OperatorClient {
     options: CallOptions = {},
   ): Promise<extension.Response_FrameworkCalls> {
     const call = { type: 'FRAMEWORK_CALLS', framework_calls: { framework_id: frameworkId } } as const;
-    return this.#ask(call, 'framework_calls', options);
+    return this.#callForField(call, 'framework_calls', options);
   }
 
   /**
@@ -231,7 +231,7 @@ export class OperatorClient {
    * id exists in several frameworks.
    */
   killTask(request: extension.Call_KillTask, options: CallOptions = {}): Promise<extension.Response_KillTask> {
-    return this.#ask({ type: 'KILL_TASK', kill_task: request }, 'kill_task', options);
+    return this.#callForField({ type: 'KILL_TASK', kill_task: request }, 'kill_task', options);
   }
 
   /**
@@ -240,7 +240,7 @@ export class OperatorClient {
    * current usage, or the agent cannot resize. After OUTCOME_UNKNOWN, check the task's resources.
    */
   resizeTask(request: extension.Call_ResizeTask, options: CallOptions = {}): Promise<extension.Response_ResizeTask> {
-    return this.#ask({ type: 'RESIZE_TASK', resize_task: request }, 'resize_task', options);
+    return this.#callForField({ type: 'RESIZE_TASK', resize_task: request }, 'resize_task', options);
   }
 
   /**
@@ -270,11 +270,11 @@ export class OperatorClient {
     options: CallOptions = {},
   ): Promise<ReadonlyMap<string, string>> {
     const missing = wanted.filter(({ version }) => version === undefined);
-    const told = missing.map(({ api_address = '' }) => parseAddress(api_address));
-    const known = [seen.master, ...this.#options.masters, ...told].flatMap((one) => (isRejection(one) ? [] : [one]));
-    const asked = new Map(missing.length === 0 ? [] : known.map((address) => [formatAddress(address), address]));
-    const heard = await Promise.all([...asked.values()].map((address) => this.#versionsAt(address, options)));
-    return new Map([...heard.flat(), ...versionsIn(seen.members)]);
+    const advertised = missing.map(({ api_address = '' }) => parseAddress(api_address));
+    const known = [seen.master, ...this.#options.masters, ...advertised].flatMap((one) => (isRejection(one) ? [] : [one]));
+    const targets = new Map(missing.length === 0 ? [] : known.map((address) => [formatAddress(address), address]));
+    const reported = await Promise.all([...targets.values()].map((address) => this.#versionsAt(address, options)));
+    return new Map([...reported.flat(), ...versionsIn(seen.members)]);
   }
 
   /**
@@ -282,12 +282,12 @@ export class OperatorClient {
    * `details.status` 501 if the master is too old.
    */
   getReleases(options: CallOptions = {}): Promise<extension.Response_Releases> {
-    return this.#ask({ type: 'GET_RELEASES' }, 'releases', options);
+    return this.#callForField({ type: 'GET_RELEASES' }, 'releases', options);
   }
 
   /** Applies a Raft membership change and resolves with the resulting members. Never retried. Specific to mesoctl. */
   changeMembers(call: extension.Call, options: ChangeOptions = {}): Promise<extension.Response_Members> {
-    return this.#ask(call, 'members', options);
+    return this.#callForField(call, 'members', options);
   }
 
   /** Downloads the leader's registry as a file for `mesoctl master snapshot restore`. Specific to mesoctl. */
@@ -402,7 +402,7 @@ export class OperatorClient {
     const { access } = this.#options;
     if (access === undefined) return undefined;
     return accessByTicket(access, () =>
-      this.#ask({ type: 'GET_TICKET', get_ticket: { agent_id: agentId } }, 'ticket', {}),
+      this.#callForField({ type: 'GET_TICKET', get_ticket: { agent_id: agentId } }, 'ticket', {}),
     );
   }
 
@@ -432,7 +432,7 @@ export class OperatorClient {
       isRepeatable: true,
     });
     if (response.status === 200) return response;
-    throw await refusalOf(response, request.path, 'SUBSCRIBE');
+    throw await toApiError(response, request.path, 'SUBSCRIBE');
   }
 
   /** Queries one specific master. Returns undefined if it is unavailable. */
@@ -443,7 +443,7 @@ export class OperatorClient {
         options,
       );
     } catch (error) {
-      if (error instanceof MesoError && AWAY.has(error.code)) return undefined;
+      if (error instanceof MesoError && UNAVAILABLE_CODES.has(error.code)) return undefined;
       throw error;
     }
   }
@@ -455,7 +455,7 @@ export class OperatorClient {
       const { members } = await this.#membersBy(route, { signal });
       const self = members.members?.find((member) => member.self);
       if (self === undefined || self.version !== undefined) return versionsIn(members);
-      const version = await askVersion(route, { timeoutMs: LOOKUP_TIMEOUT_MS, signal });
+      const version = await fetchMasterVersion(route, { timeoutMs: LOOKUP_TIMEOUT_MS, signal });
       return version === undefined ? [] : [[self.id, version]];
     } catch (error) {
       if (error instanceof MesoError && signal?.aborted !== true) return [];
@@ -473,7 +473,7 @@ export class OperatorClient {
   }
 
   /** Sends an extension API call and returns `field` of the response. */
-  async #ask<Field extends keyof extension.Response>(
+  async #callForField<Field extends keyof extension.Response>(
     call: extension.Call,
     field: Field,
     options: ChangeOptions,
@@ -502,7 +502,7 @@ export class OperatorClient {
       signal,
       agent: this.#connections,
     });
-    if (response.status !== 200 && response.status !== 202) throw await refusalOf(response, path, what);
+    if (response.status !== 200 && response.status !== 202) throw await toApiError(response, path, what);
     try {
       const body = await readBody(response, { maxBytes: MAX_RESPONSE_BYTES, timeoutMs: this.#timeoutMs });
       // A call without a result has an empty body, and its caller reads no response fields.
@@ -512,14 +512,14 @@ export class OperatorClient {
         throw new MesoError('PROTOCOL', `the answer to ${what} cannot be read: ${decoded.message}`);
       return decoded;
     } catch (error) {
-      throw errorOfFailure(error, what, isRepeatable);
+      throw errorOfConnectionFailure(error, what, isRepeatable);
     }
   }
 }
 
-async function refusalOf(response: HttpResponse, path: string, what: string): Promise<MesoError> {
+async function toApiError(response: HttpResponse, path: string, what: string): Promise<MesoError> {
   const error = await errorOfResponse(response, what);
-  return path === EXTENSION_PATH ? errorOfExtension(error) : error;
+  return path === EXTENSION_PATH ? explainMissingExtensionApi(error) : error;
 }
 
 /** Returns the leader's advertised address, with the host name that redirects also use. */

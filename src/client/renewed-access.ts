@@ -8,7 +8,7 @@ import { systemClock } from '../base/system/clock.js';
 import type { Response } from '../wire/gen/mesoctl-api.js';
 import { type Access, bearer } from './access.js';
 
-export interface Shown {
+export interface ExpiringAuthorization {
   readonly authorization: string | undefined;
   /** Expiry in Unix seconds, by the issuer's clock. */
   readonly expiresAt: number;
@@ -17,23 +17,23 @@ export interface Shown {
 type Ticket = NonNullable<Response['ticket']>;
 
 /** How long before expiry a ticket is renewed, so that it is still valid when a request arrives. */
-const SPARE_MS = 60_000;
+const RENEW_MARGIN_MS = 60_000;
 /** Limits on the renewal interval, because clock skew can make the expiry appear too near or too far. */
-const SHORTEST_MS = 30_000;
-const LONGEST_MS = 240_000;
+const MIN_RENEW_INTERVAL_MS = 30_000;
+const MAX_RENEW_INTERVAL_MS = 240_000;
 /** The minimum time between renewals that refusals cause, in case the server refuses every ticket. */
-const REFUSAL_INTERVAL_MS = 1_000;
+const FORCED_RENEW_INTERVAL_MS = 1_000;
 
-export class RenewedAccess implements Access {
+export class AutoRenewingAccess implements Access {
   readonly authorities: readonly string[] | undefined;
-  readonly #fetch: () => Promise<Shown>;
+  readonly #fetch: () => Promise<ExpiringAuthorization>;
   #authorization: string | undefined;
   /** When to renew next. Uses the monotonic clock, because the wall clock can be stepped. */
   #renewAtMs = Number.NEGATIVE_INFINITY;
   #refusedAtMs = Number.NEGATIVE_INFINITY;
   #renewing: Promise<void> | undefined;
 
-  constructor(authorities: readonly string[] | undefined, fetch: () => Promise<Shown>) {
+  constructor(authorities: readonly string[] | undefined, fetch: () => Promise<ExpiringAuthorization>) {
     this.authorities = authorities;
     this.#fetch = fetch;
   }
@@ -51,7 +51,7 @@ export class RenewedAccess implements Access {
 
   readonly renew = async (refused: string | undefined): Promise<boolean> => {
     const { monotonicMs } = systemClock.now();
-    if (refused === this.#authorization && monotonicMs - this.#refusedAtMs >= REFUSAL_INTERVAL_MS) {
+    if (refused === this.#authorization && monotonicMs - this.#refusedAtMs >= FORCED_RENEW_INTERVAL_MS) {
       this.#refusedAtMs = monotonicMs;
       this.#renewAtMs = Number.NEGATIVE_INFINITY;
     }
@@ -64,8 +64,8 @@ export class RenewedAccess implements Access {
     const { monotonicMs, unixMs } = systemClock.now();
     const { authorization, expiresAt } = await this.#fetch();
     this.#authorization = authorization;
-    const leftMs = expiresAt * 1000 - unixMs - SPARE_MS;
-    this.#renewAtMs = monotonicMs + Math.min(Math.max(leftMs, SHORTEST_MS), LONGEST_MS);
+    const leftMs = expiresAt * 1000 - unixMs - RENEW_MARGIN_MS;
+    this.#renewAtMs = monotonicMs + Math.min(Math.max(leftMs, MIN_RENEW_INTERVAL_MS), MAX_RENEW_INTERVAL_MS);
   }
 }
 
@@ -73,7 +73,7 @@ export class RenewedAccess implements Access {
  * Returns an `Access` that presents a master-issued ticket, valid at only one agent. Agents never see access tokens.
  */
 export function accessByTicket(master: Access, fetch: () => Promise<Ticket>): Access {
-  const { authorization, refresh, renew } = new RenewedAccess(undefined, async () => {
+  const { authorization, refresh, renew } = new AutoRenewingAccess(undefined, async () => {
     try {
       const { expires_at: expiresAt, ticket } = await fetch();
       return { authorization: bearer(ticket), expiresAt };

@@ -5,14 +5,14 @@
 import { MesoError, type MesoErrorCode } from '../base/error.js';
 import { sh } from '../base/text/shell-word.js';
 import { formatAddress } from '../net/address.js';
-import { PLAIN_REFUSAL } from '../net/trust.js';
+import { HTTPS_REQUIRED_MESSAGE } from '../net/trust.js';
 import type { NodeRole } from '../security/identity.js';
-import type { PipedAnswer } from './call-pipe.js';
+import type { PipelinedResponse } from './call-pipe.js';
 import { ConnectionFailure, type HttpResponse, readBody } from './http-request.js';
 
 const MAX_ERROR_TEXT_BYTES = 64 * 1024;
 const ERROR_TEXT_TIMEOUT_MS = 5_000;
-const SHOWN_CHARS = 1000;
+const MAX_REASON_CHARS = 1000;
 
 const CODE_OF_STATUS: Readonly<Record<number, MesoErrorCode>> = {
   307: 'NOT_LEADER',
@@ -28,11 +28,11 @@ const CODE_OF_STATUS: Readonly<Record<number, MesoErrorCode>> = {
 };
 
 /** The generic bodies that Mesos sends with 401 and 403. */
-const USUAL_401 = '401 Unauthorized';
-const USUAL_403 = '403 Forbidden';
+const GENERIC_401 = '401 Unauthorized';
+const GENERIC_403 = '403 Forbidden';
 
 /** A response whose body has been read. */
-interface Answer extends PipedAnswer {
+interface BufferedResponse extends PipelinedResponse {
   /** The WWW-Authenticate header of a 401. */
   readonly challenge?: string | undefined;
 }
@@ -50,21 +50,21 @@ export async function errorOfResponse(
     .then((body) => body.toString('utf8'))
     .catch(() => '');
   const { address, headers, status } = response;
-  return errorOfAnswer({ status, address, text, challenge: headers['www-authenticate'] }, what, role);
+  return errorOfBufferedResponse({ status, address, text, challenge: headers['www-authenticate'] }, what, role);
 }
 
 /** Like `errorOfResponse`, for a response whose body has been read. */
-export function errorOfAnswer(answer: Answer, what: string, role: NodeRole = 'master'): MesoError {
+export function errorOfBufferedResponse(answer: BufferedResponse, what: string, role: NodeRole = 'master'): MesoError {
   const { address, status, text } = answer;
-  const shown = text.trim().slice(0, SHOWN_CHARS);
-  const reason = shown === '' ? `HTTP status ${status}` : shown;
-  const unknown = errorOfStranger(answer, { what, reason, role });
+  const excerpt = text.trim().slice(0, MAX_REASON_CHARS);
+  const reason = excerpt === '' ? `HTTP status ${status}` : excerpt;
+  const unknown = authenticationErrorOf(answer, { what, reason, role });
   if (unknown !== undefined) return unknown;
   const verb = status === 504 ? 'could not confirm' : 'refused';
   return new MesoError(CODE_OF_STATUS[status] ?? 'PROTOCOL', `${formatAddress(address)} ${verb} ${what}: ${reason}`, {
     details: { status, address: formatAddress(address), call: what, reason },
     // That command shows the user's identity and access level.
-    suggestions: status === 403 && reason.startsWith(USUAL_403) ? ['mesoctl whoami'] : [],
+    suggestions: status === 403 && reason.startsWith(GENERIC_403) ? ['mesoctl whoami'] : [],
   });
 }
 
@@ -72,11 +72,11 @@ export function errorOfAnswer(answer: Answer, what: string, role: NodeRole = 'ma
  * Returns the error for a response that requires login or TLS, or undefined for any other response. Suggests a login
  * only for masters, because it also grants access to agents.
  */
-function errorOfStranger(
-  { address: from, challenge, status, text }: Answer,
+function authenticationErrorOf(
+  { address: from, challenge, status, text }: BufferedResponse,
   { reason, role, what }: { readonly what: string; readonly reason: string; readonly role: NodeRole },
 ): MesoError | undefined {
-  const speaksHttps = status === 400 && text.startsWith(PLAIN_REFUSAL);
+  const speaksHttps = status === 400 && text.startsWith(HTTPS_REQUIRED_MESSAGE);
   if (status !== 401 && !speaksHttps) return undefined;
   const address = formatAddress(from);
   const options = {
@@ -86,7 +86,7 @@ function errorOfStranger(
   if (speaksHttps) return new MesoError('TLS_REQUIRED', `${address} speaks HTTPS`, options);
   const [, wrong] = /error_description="([^"]*)"/.exec(challenge ?? '') ?? [];
   if (wrong === undefined) {
-    const more = text.trim() === '' || text.startsWith(USUAL_401) ? '' : `: ${reason}`;
+    const more = text.trim() === '' || text.startsWith(GENERIC_401) ? '' : `: ${reason}`;
     return new MesoError('NOT_AUTHENTICATED', `${address} wants to know who you are${more}`, options);
   }
   return new MesoError(
@@ -108,7 +108,7 @@ const CALLS_WITHOUT_404: ReadonlySet<unknown> = new Set([
 ]);
 
 /** Replaces a 404 for the extension API's path, which Apache Mesos does not serve, with a clearer error. */
-export function errorOfExtension(error: MesoError): MesoError {
+export function explainMissingExtensionApi(error: MesoError): MesoError {
   const { status, address, call } = error.details;
   if (status !== 404 || !CALLS_WITHOUT_404.has(call)) return error;
   return new MesoError(
@@ -125,7 +125,7 @@ export function errorOfExtension(error: MesoError): MesoError {
  * Converts a `ConnectionFailure` to OUTCOME_UNKNOWN if the server may have received a call that is not `isRepeatable`,
  * and otherwise to CONNECTION_LOST. Other errors pass through.
  */
-export function errorOfFailure(failure: unknown, what: string, isRepeatable: boolean): unknown {
+export function errorOfConnectionFailure(failure: unknown, what: string, isRepeatable: boolean): unknown {
   if (!(failure instanceof ConnectionFailure)) return failure;
   const address = formatAddress(failure.address);
   const options = { cause: failure, details: { address, call: what } };

@@ -9,38 +9,38 @@ import type { OperatorClient } from './operator-client.js';
 
 export type AgentFiles = Pick<AgentClient, 'listFiles' | 'readFile' | 'callExtension' | 'close'>;
 
-export interface RoamingAgentOptions {
+export interface RelocatingAgentClientOptions {
   readonly address: Address;
   /** Looks up the agent's current address, or undefined if unknown. Called after each failure. */
   readonly find: () => Promise<Address | undefined>;
   readonly connect?: ((agent: Address) => AgentClient) | undefined;
 }
 
-export class RoamingAgent implements AgentFiles {
-  readonly #options: RoamingAgentOptions;
+export class RelocatingAgentClient implements AgentFiles {
+  readonly #options: RelocatingAgentClientOptions;
   #client: AgentClient;
   #search: Promise<void> | undefined;
 
-  constructor(options: RoamingAgentOptions) {
+  constructor(options: RelocatingAgentClientOptions) {
     this.#options = options;
     this.#client = this.#connect(options.address);
   }
 
   listFiles(path: string, signal?: AbortSignal): ReturnType<AgentClient['listFiles']> {
-    return this.#ask((client) => client.listFiles(path, signal), signal);
+    return this.#withRelocation((client) => client.listFiles(path, signal), signal);
   }
 
   readFile(path: string, offset: number, length?: number, signal?: AbortSignal): ReturnType<AgentClient['readFile']> {
-    return this.#ask((client) => client.readFile(path, offset, length, signal), signal);
+    return this.#withRelocation((client) => client.readFile(path, offset, length, signal), signal);
   }
 
   openFile(path: string, signal?: AbortSignal): ReturnType<AgentClient['openFile']> {
-    return this.#ask((client) => client.openFile(path, signal), signal);
+    return this.#withRelocation((client) => client.openFile(path, signal), signal);
   }
 
   /** Use only for idempotent calls, because a failed call may be retried. */
   callExtension(...[call, signal]: Parameters<AgentClient['callExtension']>): ReturnType<AgentClient['callExtension']> {
-    return this.#ask((client) => client.callExtension(call, signal), signal);
+    return this.#withRelocation((client) => client.callExtension(call, signal), signal);
   }
 
   close(): void {
@@ -51,7 +51,7 @@ export class RoamingAgent implements AgentFiles {
     return this.#options.connect?.(agent) ?? new AgentClient({ agent });
   }
 
-  async #ask<T>(read: (client: AgentClient) => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  async #withRelocation<T>(read: (client: AgentClient) => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
     const client = this.#client;
     try {
       return await read(client);

@@ -15,14 +15,14 @@ import { type Address, formatAddress, parseAddresses } from '../net/address.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import * as scheduler from '../wire/gen/scheduler.js';
 import type { BackOffOptions } from './back-off.js';
-import { CallPipe, type PipedAnswer } from './call-pipe.js';
+import { CallPipeline, type PipelinedResponse } from './call-pipe.js';
 import type { HttpResponse } from './http-request.js';
 import { LeaderRoute, type LeaderRouteOptions } from './leader-route.js';
 import { decodeMessage, encodeMessage, type MessageFormat, mediaHeaders } from './message-codec.js';
-import { errorOfAnswer, errorOfFailure, errorOfResponse } from './response-error.js';
+import { errorOfBufferedResponse, errorOfConnectionFailure, errorOfResponse } from './response-error.js';
 import { type SchedulerEvent, toSchedulerEvent, type WireSchedulerEvent } from './scheduler-events.js';
 import { subscribeInBatches } from './subscription.js';
-import { SuccessorWatch } from './successor-watch.js';
+import { FailoverDetector } from './successor-watch.js';
 
 export interface SchedulerClientOptions extends Omit<LeaderRouteOptions, 'masters'> {
   /** `HOST:PORT[,HOST:PORT...]`, or parsed. */
@@ -54,8 +54,8 @@ export interface KillOptions {
 interface Stream {
   readonly headers: Readonly<Record<string, string>>;
   readonly address: Address;
-  readonly pipe: CallPipe;
-  readonly watch: SuccessorWatch | undefined;
+  readonly pipe: CallPipeline;
+  readonly watch: FailoverDetector | undefined;
 }
 
 const PATH = '/api/v1/scheduler';
@@ -80,14 +80,14 @@ export class SchedulerClient {
   readonly #format: MessageFormat;
   readonly #options: SchedulerClientOptions;
   /** Call pipelines of the active subscription, and of earlier ones that still have pending calls. */
-  readonly #pipes = new Set<CallPipe>();
+  readonly #pipes = new Set<CallPipeline>();
   readonly #closing = new AbortController();
   readonly #suppressed: Set<string>;
   #framework: mesos.FrameworkInfo;
   #constraints: scheduler.OfferConstraints | undefined;
   #stream: Stream | undefined;
   /** When events came last, by `performance.now()`. */
-  #heardMs = 0;
+  #lastEventMs = 0;
   #isIterated = false;
 
   /** Throws BAD_INPUT if an address is invalid. */
@@ -142,7 +142,7 @@ export class SchedulerClient {
     };
     const { backOff, waitForMaster } = this.#options;
     for await (const events of subscribeInBatches(source, { signal: this.#closing.signal, backOff, waitForMaster })) {
-      this.#heardMs = performance.now();
+      this.#lastEventMs = performance.now();
       const error = events.find((event) => event.type === 'ERROR');
       const before = (
         error === undefined ? events : events.slice(0, events.indexOf(error))
@@ -295,7 +295,7 @@ export class SchedulerClient {
     const what = call.type ?? 'UNKNOWN';
     const stream = this.#stream;
     if (stream === undefined) throw new MesoError('CONNECTION_LOST', `${what}: not subscribed to a master now`);
-    let answer: PipedAnswer;
+    let answer: PipelinedResponse;
     try {
       const headers = what === 'ACCEPT' ? this.#withLease(stream.headers) : stream.headers;
       const piped = { path: PATH, headers, body: encodeMessage(scheduler.Call, call, this.#format) };
@@ -304,9 +304,9 @@ export class SchedulerClient {
       answer = await stream.pipe.send(piped);
       if (answer.status === 401 && (await access?.renew?.(presented)) === true) answer = await stream.pipe.send(piped);
     } catch (error) {
-      throw errorOfFailure(error, what, REPEATABLE.has(what));
+      throw errorOfConnectionFailure(error, what, REPEATABLE.has(what));
     }
-    if (answer.status !== 202 && answer.status !== 200) throw errorOfAnswer(answer, what);
+    if (answer.status !== 202 && answer.status !== 200) throw errorOfBufferedResponse(answer, what);
   }
 
   #withLease(headers: Stream['headers']): Stream['headers'] {
@@ -325,7 +325,7 @@ export class SchedulerClient {
       this.#route.doubtLeader();
       body.destroy(new MesoError('CONNECTION_LOST', `${name} ${why}`, { details: { address: name } }));
     };
-    const pipe: CallPipe = new CallPipe({
+    const pipe: CallPipeline = new CallPipeline({
       access,
       address,
       // The address is known to be right, and a busy master delays handshakes as much as responses.
@@ -339,12 +339,12 @@ export class SchedulerClient {
     const others = this.#masters.filter((master) => formatAddress(master) !== name);
     const leaderId = subscribed.master_info?.id;
     const heartbeatMs = (subscribed.heartbeat_interval_seconds ?? Number.POSITIVE_INFINITY) * 1000;
-    const dueMs = () => pipe.waitingSinceMs ?? this.#heardMs + heartbeatMs;
+    const dueMs = () => pipe.waitingSinceMs ?? this.#lastEventMs + heartbeatMs;
     const onSuccessor = () => leave('does not lead any more');
     const watch =
       others.length === 0 || leaderId === undefined
         ? undefined
-        : new SuccessorWatch({ others, access, leaderId, dueMs, onSuccessor });
+        : new FailoverDetector({ others, access, leaderId, dueMs, onSuccessor });
     this.#stream = { headers: { ...mediaHeaders(this.#format), 'Mesos-Stream-Id': id }, address, pipe, watch };
   }
 

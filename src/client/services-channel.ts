@@ -5,9 +5,9 @@
 import type { LogLevel } from '../base/system/logger.js';
 import type { Address } from '../net/address.js';
 import type { SecurePort } from '../net/secure-port.js';
-import type { OwnCertificate } from '../net/tls-context.js';
+import type { CertificateAndKey } from '../net/tls-context.js';
 import type { NodeIdentity } from '../security/identity.js';
-import type { Shown } from './renewed-access.js';
+import type { ExpiringAuthorization } from './renewed-access.js';
 import type { AccessRequest, AccessSettings, AccessUpdate } from './services-access-channel.js';
 
 export interface ServicesSettings {
@@ -44,22 +44,22 @@ export interface ServicesTls extends Pick<SecurePort, 'plain' | 'rules' | 'shown
   readonly identity?: NodeIdentity | undefined;
 }
 
-export type ToServices =
+export type MessageToServices =
   | AccessUpdate
   | { readonly kind: 'start'; readonly settings: ServicesSettings }
   /** The node's keys or the trusted CAs have changed. */
   | { readonly kind: 'identity'; readonly identity: NodeIdentity }
-  | { readonly kind: 'shown'; readonly certificate: OwnCertificate }
+  | { readonly kind: 'shown'; readonly certificate: CertificateAndKey }
   | {
       readonly kind: 'ticket';
       readonly number: number;
-      readonly ticket: Shown | { readonly error: string };
+      readonly ticket: ExpiringAuthorization | { readonly error: string };
     }
   | { readonly kind: 'ping' }
   /** Requests a graceful shutdown, in which waiting clients are notified. */
   | { readonly kind: 'stop' };
 
-export type FromServices =
+export type MessageFromServices =
   | AccessRequest
   /** The subprocess is ready to receive IPC messages. */
   | { readonly kind: 'ready' }

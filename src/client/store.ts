@@ -15,7 +15,7 @@ import * as extension from '../wire/gen/mesoctl-api.js';
 import * as wire from '../wire/gen/mesoctl-store.js';
 import { pause } from './back-off.js';
 import { LeaderRoute, type LeaderRouteOptions } from './leader-route.js';
-import { type Lease, type LeaseOptions, takeLease } from './lease.js';
+import { type Lease, type LeaseOptions, acquireLease } from './lease.js';
 import { decodeMessage, encodeMessage, mediaHeaders } from './message-codec.js';
 import { OperatorClient } from './operator-client.js';
 import { errorOfResponse } from './response-error.js';
@@ -95,8 +95,8 @@ const WATCH_TIMEOUT_MS = 5_000;
 /** Maximum number of keys per read call. */
 const MAX_KEYS = 1_000;
 /** Delay before retrying a rate-limited call. */
-const RATE_PAUSE_MS = 1_000;
-const MOST_PAUSES_MS = 10_000;
+const RATE_LIMIT_RETRY_MS = 1_000;
+const RETRY_BUDGET_MS = 10_000;
 
 export class Store implements StoreClient {
   readonly #options: StoreOptions;
@@ -143,15 +143,15 @@ export class Store implements StoreClient {
       ),
       lease: lease?.id,
     };
-    const answer = await this.#ask({ type: 'STORE_WRITE', store_write }, WRITE_TIMEOUT_MS);
-    if (answer.store_written === undefined) throw withoutAnswer('STORE_WRITE');
+    const answer = await this.#callWithRetry({ type: 'STORE_WRITE', store_write }, WRITE_TIMEOUT_MS);
+    if (answer.store_written === undefined) throw missingResultError('STORE_WRITE');
     return Number(answer.store_written.revision);
   }
 
   /** Resolves to undefined if the leading master is of a release that does not report it. */
   async capacity(): Promise<StoreCapacity | undefined> {
     const store_read = { namespace: this.#options.namespace, limit: 1, keys_only: true, with_capacity: true };
-    const capacity = (await this.#ask({ type: 'STORE_READ', store_read })).store_entries?.capacity;
+    const capacity = (await this.#callWithRetry({ type: 'STORE_READ', store_read })).store_entries?.capacity;
     return capacity && { bytes: Number(capacity.bytes), keys: capacity.keys };
   }
 
@@ -187,12 +187,12 @@ export class Store implements StoreClient {
   lease(name: string, options: LeaseOptions): Promise<Lease> {
     const { namespace } = this.#options;
     const { signal } = this.#closing;
-    return takeLease({ client: this.#leases, clock: systemClock, namespace, signal }, name, options);
+    return acquireLease({ client: this.#leases, clock: systemClock, namespace, signal }, name, options);
   }
 
   async holderOf(name: string): Promise<LeaseHolder | undefined> {
     const { namespace } = this.#options;
-    const { lease } = await this.#ask({ type: 'LEASE_GET', lease_get: { namespace, name } });
+    const { lease } = await this.#callWithRetry({ type: 'LEASE_GET', lease_get: { namespace, name } });
     return lease && { holder: lease.holder, value: lease.value ?? '' };
   }
 
@@ -207,7 +207,7 @@ export class Store implements StoreClient {
     const { namespace } = this.#options;
     let after: string | undefined;
     for (;;) {
-      const answer = await this.#ask({ type: 'STORE_READ', store_read: { ...of, namespace, after } });
+      const answer = await this.#callWithRetry({ type: 'STORE_READ', store_read: { ...of, namespace, after } });
       const { entries = [], more = false } = answer.store_entries ?? {};
       for (const { key, revision, value = new Uint8Array() } of entries)
         yield { key, value, revision: Number(revision) };
@@ -216,9 +216,9 @@ export class Store implements StoreClient {
     }
   }
 
-  async #ask(call: extension.Call, timeoutMs?: number): Promise<extension.Response> {
+  async #callWithRetry(call: extension.Call, timeoutMs?: number): Promise<extension.Response> {
     const { signal } = this.#closing;
-    const untilMs = systemClock.now().monotonicMs + MOST_PAUSES_MS;
+    const untilMs = systemClock.now().monotonicMs + RETRY_BUDGET_MS;
     for (;;) {
       try {
         return await this.#client.callExtension(call, { signal, timeoutMs });
@@ -226,7 +226,7 @@ export class Store implements StoreClient {
         const isTooFast = error instanceof MesoError && error.code === 'OVERLOADED';
         if (!isTooFast || systemClock.now().monotonicMs > untilMs) throw error;
       }
-      await pause(RATE_PAUSE_MS, signal);
+      await pause(RATE_LIMIT_RETRY_MS, signal);
       signal.throwIfAborted();
     }
   }
@@ -236,6 +236,6 @@ function toWatched({ key, revision, value }: wire.Entry): WatchedEntry {
   return { key, value, revision: Number(revision) };
 }
 
-function withoutAnswer(what: string): MesoError {
+function missingResultError(what: string): MesoError {
   return new MesoError('PROTOCOL', `the master answered ${what} without a result`);
 }

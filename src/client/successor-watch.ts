@@ -7,12 +7,12 @@
  * `close`.
  */
 import type { Address } from '../net/address.js';
-import type { AccessTo } from './access.js';
+import type { NodeAccess } from './access.js';
 import { readBody, sendRequest } from './http-request.js';
 
-export interface SuccessorWatchOptions {
+export interface FailoverDetectorOptions {
   readonly others: readonly Address[];
-  readonly access: AccessTo | undefined;
+  readonly access: NodeAccess | undefined;
   /** MasterInfo.id of the current leader, which may also appear in `others` under another address. */
   readonly leaderId: string;
   /** Returns when a response or heartbeat from the leader became due, by `performance.now()`. */
@@ -21,28 +21,28 @@ export interface SuccessorWatchOptions {
 }
 
 /** One master's response to `GET /leader`. */
-interface Word {
+interface LeaderReport {
   readonly leader?: { readonly id?: unknown };
   readonly self?: unknown;
 }
 
-const LOOK_MS = 250;
+const POLL_INTERVAL_MS = 250;
 /** How overdue a response must be before polling starts. No election finishes sooner. */
-const PATIENCE_MS = 1_000;
+const OVERDUE_THRESHOLD_MS = 1_000;
 /** Delay before the next round, as a fraction of the time already overdue. */
-const PAUSE_PART = 0.25;
-const ANSWER_MS = 1_000;
-const MAX_ANSWER_BYTES = 16 * 1024;
+const BACKOFF_FRACTION = 0.25;
+const REQUEST_TIMEOUT_MS = 1_000;
+const MAX_RESPONSE_BYTES = 16 * 1024;
 
-export class SuccessorWatch {
-  readonly #options: SuccessorWatchOptions;
+export class FailoverDetector {
+  readonly #options: FailoverDetectorOptions;
   readonly #timer: NodeJS.Timeout;
   #nextRoundMs = 0;
   #isClosed = false;
 
-  constructor(options: SuccessorWatchOptions) {
+  constructor(options: FailoverDetectorOptions) {
     this.#options = options;
-    this.#timer = setInterval(() => void this.#look(), LOOK_MS).unref();
+    this.#timer = setInterval(() => void this.#poll(), POLL_INTERVAL_MS).unref();
   }
 
   close(): void {
@@ -50,27 +50,27 @@ export class SuccessorWatch {
     clearInterval(this.#timer);
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const nowMs = performance.now();
     const overdueMs = nowMs - this.#options.dueMs();
-    if (overdueMs < PATIENCE_MS || nowMs < this.#nextRoundMs) return;
+    if (overdueMs < OVERDUE_THRESHOLD_MS || nowMs < this.#nextRoundMs) return;
     this.#nextRoundMs = Number.POSITIVE_INFINITY;
     const { leaderId, onSuccessor, others } = this.#options;
-    const words = await Promise.all(others.map((address) => this.#ask(address).catch(() => undefined)));
-    this.#nextRoundMs = nowMs + overdueMs * PAUSE_PART;
+    const reports = await Promise.all(others.map((address) => this.#queryLeader(address).catch(() => undefined)));
+    this.#nextRoundMs = nowMs + overdueMs * BACKOFF_FRACTION;
     // A master that claims leadership may be deposed without knowing it, or belong to another cluster. Be cautious,
     // because disconnecting from a live leader can tear down the framework.
-    const isFollowed = words.some((word) => word?.leader?.id === leaderId);
-    if (this.#isClosed || isFollowed || !words.some((word) => word?.self === true)) return;
+    const isFollowed = reports.some((report) => report?.leader?.id === leaderId);
+    if (this.#isClosed || isFollowed || !reports.some((report) => report?.self === true)) return;
     this.close();
     onSuccessor();
   }
 
-  async #ask(address: Address): Promise<Word | undefined> {
+  async #queryLeader(address: Address): Promise<LeaderReport | undefined> {
     const { access } = this.#options;
-    const deadlines = { connectTimeoutMs: ANSWER_MS, responseTimeoutMs: ANSWER_MS };
+    const deadlines = { connectTimeoutMs: REQUEST_TIMEOUT_MS, responseTimeoutMs: REQUEST_TIMEOUT_MS };
     const response = await sendRequest({ address, access, path: '/leader', headers: {}, ...deadlines });
-    const body = await readBody(response, { maxBytes: MAX_ANSWER_BYTES, timeoutMs: ANSWER_MS });
-    return response.status === 200 ? (JSON.parse(body.toString('utf8')) as Word) : undefined;
+    const body = await readBody(response, { maxBytes: MAX_RESPONSE_BYTES, timeoutMs: REQUEST_TIMEOUT_MS });
+    return response.status === 200 ? (JSON.parse(body.toString('utf8')) as LeaderReport) : undefined;
   }
 }

@@ -55,7 +55,7 @@ export function findProcessEnd({ message }: Pick<mesos.TaskStatus, 'message'>): 
 }
 
 /** Returns the id of the task in the same group whose failure or kill terminated this task, if any. */
-export function findCulprit({ message = '' }: Pick<mesos.TaskStatus, 'message'>): string | undefined {
+export function findFailedGroupTask({ message = '' }: Pick<mesos.TaskStatus, 'message'>): string | undefined {
   return /: task '(.+)' of its group (?:has failed|was killed)$/.exec(message)?.[1];
 }
 

@@ -46,10 +46,10 @@ export default class Events extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(Events);
-    const { outputFormOf } = await import('../cli/output-form.js');
+    const { outputFormatOf } = await import('../cli/output-form.js');
     const { withSession } = await import('../cli/cluster/session.js');
     const { printEvents } = await import('../cli/events/print-events.js');
-    const form = outputFormOf(flags) as 'table' | 'wide' | 'json';
+    const form = outputFormatOf(flags) as 'table' | 'wide' | 'json';
     const options = { form, kinds: flags.kind ?? [], filter: flags.filter ?? '', limit: flags.limit };
     process.exitCode = await withSession(flags, (session) => printEvents(options, session));
   }

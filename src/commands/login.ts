@@ -34,11 +34,11 @@ export default class Login extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Login);
-    const { timeoutFrom } = await import('../cli/client-flags.js');
+    const { parseTimeoutFlag } = await import('../cli/client-flags.js');
     const { openConsole } = await import('../cli/console.js');
     const { logIn } = await import('../cli/account/login.js');
     const { ca, context, timeout, user } = flags;
     const options = { masters: args.masters, context, user, tokenFile: flags['token-file'], ca };
-    await logIn({ ...options, timeoutMs: timeoutFrom(timeout) }, process.env, openConsole());
+    await logIn({ ...options, timeoutMs: parseTimeoutFlag(timeout) }, process.env, openConsole());
   }
 }

@@ -15,8 +15,8 @@ export default class Whoami extends BaseCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(Whoami);
     const { withSession } = await import('../cli/cluster/session.js');
-    const { outputFormOf } = await import('../cli/output-form.js');
+    const { outputFormatOf } = await import('../cli/output-form.js');
     const { whoAmI } = await import('../cli/account/whoami.js');
-    await withSession(flags, (session) => whoAmI(outputFormOf(flags), session));
+    await withSession(flags, (session) => whoAmI(outputFormatOf(flags), session));
   }
 }

@@ -2,9 +2,9 @@
  * Access requirements of routes and calls. The types make them mandatory, so no route can be left unguarded.
  *
  * A request is first authenticated by the server according to the route's realm. It is then authorized against its
- * `Need`, at the point where the action's object is known.
+ * `RequiredPermission`, at the point where the action's object is known.
  */
-import { type Action, SEEING_EVERYTHING } from '../security/rules/actions.js';
+import { type Action, FULL_VISIBILITY_ACTIONS } from '../security/rules/actions.js';
 
 /**
  * Authentication realms. `open` ignores credentials. `extension`, for the mesoctl API, requires them whenever
@@ -20,7 +20,7 @@ export type Realm =
   | 'resource-provider'
   | 'agents';
 
-export type Need =
+export type RequiredPermission =
   /** Any caller that the realm accepts. */
   | 'nothing'
   /** Acts on the caller's own framework or executor. Ownership is checked where it is known. */
@@ -41,39 +41,39 @@ export type Need =
   /** Depends on the object, so the handler or the core authorizes it. */
   | { readonly at: 'object'; readonly actions: readonly Action[] };
 
-export interface Access {
+export interface RouteAccess {
   readonly realm: Realm;
-  readonly need: Need;
+  readonly need: RequiredPermission;
 }
 
 /** The required permission for each call type of an API. */
-export type CallNeeds<Type extends string> = Readonly<Record<Type, Need>>;
+export type CallPermissions<Type extends string> = Readonly<Record<Type, RequiredPermission>>;
 
-export const OPEN: Access = { realm: 'open', need: 'nothing' };
-export const FILTERED: Access = { realm: 'readonly', need: 'filtered' };
+export const PUBLIC_ACCESS: RouteAccess = { realm: 'open', need: 'nothing' };
+export const FILTERED_ACCESS: RouteAccess = { realm: 'readonly', need: 'filtered' };
 
-export function atDoor(action: Action): Need {
+export function requiresAction(action: Action): RequiredPermission {
   return { at: 'door', action };
 }
 
 /** Returns the access rule for an endpoint that `get_endpoints` ACLs authorize by path. */
-export function endpoint(path: string, realm: Realm = 'readonly'): Access {
+export function endpointAccess(path: string, realm: Realm = 'readonly'): RouteAccess {
   return { realm, need: { at: 'door', action: 'get_endpoints', path } };
 }
 
-export function seesAll(...allOf: readonly Action[]): Need {
+export function requiresOnAllObjects(...allOf: readonly Action[]): RequiredPermission {
   return { at: 'door', allOf };
 }
 
 /** Web UI access in a cluster without accounts, where pages show the whole cluster. */
-export const WHOLE_CLUSTER: Access = {
+export const UNFILTERED_UI_ACCESS: RouteAccess = {
   realm: 'extension',
-  need: seesAll(...SEEING_EVERYTHING),
+  need: requiresOnAllObjects(...FULL_VISIBILITY_ACTIONS),
 };
 
 /** Web UI access in a cluster with accounts, where pages are filtered per user. */
-export const OWN_PART: Access = { realm: 'extension', need: 'filtered' };
+export const FILTERED_UI_ACCESS: RouteAccess = { realm: 'extension', need: 'filtered' };
 
-export function byObject(...actions: readonly Action[]): Need {
+export function authorizedPerObject(...actions: readonly Action[]): RequiredPermission {
   return { at: 'object', actions };
 }

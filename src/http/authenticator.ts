@@ -9,7 +9,7 @@ import type { Realm } from './access.js';
 import type { RequestHead } from './carrier.js';
 
 /** The parts of a request that authentication uses. */
-export interface Asking {
+export interface RequestCredentials {
   readonly request: RequestHead;
   readonly query: URLSearchParams;
   /** Address of the peer, without the prefix of mapped IPv4 addresses. */
@@ -17,18 +17,18 @@ export interface Asking {
 }
 
 /** A failed or rate-limited authentication, with the response to send. */
-export class Unproven {
+export class AuthenticationFailure {
   constructor(
     readonly rejection: Rejection,
     readonly headers: Readonly<Record<string, string>>,
   ) {}
 }
 
-export type Proven = Caller | Unproven;
+export type AuthenticationOutcome = Caller | AuthenticationFailure;
 
 export interface Authenticator {
   /** Called for each accepted connection. */
   onConnection?(socket: Socket): void;
   /** Identifies the caller, synchronously if possible. Never rejects, and is not called for the `open` realm. */
-  authenticate(asking: Asking, realm: Exclude<Realm, 'open'>): Proven | Promise<Proven>;
+  authenticate(credentials: RequestCredentials, realm: Exclude<Realm, 'open'>): AuthenticationOutcome | Promise<AuthenticationOutcome>;
 }

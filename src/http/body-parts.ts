@@ -8,7 +8,7 @@ import type { HttpLimits } from './http-limits.js';
 
 /** Bytes copied per event-loop tick: enough to amortize the tick, and done in under a millisecond. */
 const BATCH_BYTES = 256 * 1024;
-const PACKED_CHUNK_BYTES = 128 * 1024;
+const GZIP_CHUNK_BYTES = 128 * 1024;
 const NOT_ASCII = /[^\0-\x7f]/;
 
 /**
@@ -22,50 +22,50 @@ export class BodyPart {
   ) {}
 
   static of(content: string | Uint8Array): BodyPart {
-    const text = bytesAsText(content);
+    const text = toLatin1Bytes(content);
     return new BodyPart([text], text.length);
   }
 
   /** Returns this part without its first byte, skipping leading empty strings. */
-  shortened(): BodyPart {
+  withoutFirstByte(): BodyPart {
     const [first = '', ...others] = this.texts.filter((text) => text !== '');
     return new BodyPart([first.slice(1), ...others], this.length - 1);
   }
 }
 
 /** Converts bytes, or the UTF-8 encoding of a string, to a Latin-1 string. */
-export function bytesAsText(content: string | Uint8Array): string {
+export function toLatin1Bytes(content: string | Uint8Array): string {
   if (typeof content !== 'string')
     return Buffer.from(content.buffer, content.byteOffset, content.byteLength).toString('latin1');
   return NOT_ASCII.test(content) ? Buffer.from(content).toString('latin1') : content;
 }
 
-export function bytesOf(parts: readonly BodyPart[]): number {
+export function byteLengthOfParts(parts: readonly BodyPart[]): number {
   let bytes = 0;
   for (const part of parts) bytes += part.length;
   return bytes;
 }
 
 export function joinParts(parts: readonly BodyPart[]): Buffer {
-  const whole = Buffer.allocUnsafe(bytesOf(parts));
+  const whole = Buffer.allocUnsafe(byteLengthOfParts(parts));
   let at = 0;
   for (const part of parts) at = copyPart(part, whole, at);
   return whole;
 }
 
 /** Like `joinParts`, but spread over event-loop ticks. A small body completes synchronously. */
-export function joinSlowly(parts: readonly BodyPart[], then: (whole: Buffer) => void): void {
-  const whole = Buffer.allocUnsafe(bytesOf(parts));
+export function joinPartsIncrementally(parts: readonly BodyPart[], then: (whole: Buffer) => void): void {
+  const whole = Buffer.allocUnsafe(byteLengthOfParts(parts));
   let next = 0;
   let at = 0;
-  const goOn = () => {
+  const copyBatch = () => {
     const enough = at + BATCH_BYTES;
     for (let part = parts[next]; part !== undefined && at < enough; part = parts[++next])
       at = copyPart(part, whole, at);
     if (next === parts.length) then(whole);
-    else setImmediate(goOn);
+    else setImmediate(copyBatch);
   };
-  goOn();
+  copyBatch();
 }
 
 function copyPart({ texts }: BodyPart, to: Buffer, from: number): number {
@@ -80,25 +80,25 @@ export async function writeParts(
   parts: readonly BodyPart[],
   { packed, limits }: { readonly packed: boolean; readonly limits: HttpLimits },
 ): Promise<void> {
-  const deadlineMs = limits.responseStallMs + bytesOf(parts) / limits.minResponseSpeed;
+  const deadlineMs = limits.responseStallMs + byteLengthOfParts(parts) / limits.minResponseSpeed;
   const timer = setTimeout(() => response.destroy(), deadlineMs);
   response.once('close', () => clearTimeout(timer));
-  if (packed) await writePacked(response, parts);
+  if (packed) await writeGzipped(response, parts);
   else await feed(response, parts);
 }
 
 /** Compresses in the thread pool, with backpressure from the client. */
-async function writePacked(response: ServerResponse, parts: readonly BodyPart[]): Promise<void> {
-  const gzip = createGzip({ level: constants.Z_BEST_SPEED, chunkSize: PACKED_CHUNK_BYTES });
+async function writeGzipped(response: ServerResponse, parts: readonly BodyPart[]): Promise<void> {
+  const gzip = createGzip({ level: constants.Z_BEST_SPEED, chunkSize: GZIP_CHUNK_BYTES });
   response.once('close', () => gzip.destroy());
   const fed = feed(gzip, parts).then(() => gzip.end());
-  for await (const chunk of gzip as AsyncIterable<Buffer>) await taken(response, chunk);
+  for await (const chunk of gzip as AsyncIterable<Buffer>) await writeAndYield(response, chunk);
   await fed;
 }
 
 /** Streams the parts through one buffer, which is refilled after each write completes. */
 async function feed(sink: ServerResponse | Gzip, parts: readonly BodyPart[]): Promise<void> {
-  const buffer = Buffer.allocUnsafeSlow(Math.min(BATCH_BYTES, bytesOf(parts)));
+  const buffer = Buffer.allocUnsafeSlow(Math.min(BATCH_BYTES, byteLengthOfParts(parts)));
   let filled = 0;
   for (const { texts } of parts)
     for (const text of texts) {
@@ -107,19 +107,19 @@ async function feed(sink: ServerResponse | Gzip, parts: readonly BodyPart[]): Pr
         filled += written;
         from += written;
         if (filled < buffer.length) continue;
-        await taken(sink, buffer);
+        await writeAndYield(sink, buffer);
         if (sink.destroyed) return;
         filled = 0;
       }
     }
-  if (filled > 0) await taken(sink, buffer.subarray(0, filled));
+  if (filled > 0) await writeAndYield(sink, buffer.subarray(0, filled));
 }
 
 /**
  * Writes `bytes` and resolves when the buffer can be reused. It always yields a tick, so that a fast client cannot
  * monopolize the event loop.
  */
-function taken(sink: ServerResponse | Gzip, bytes: Buffer): Promise<void> {
+function writeAndYield(sink: ServerResponse | Gzip, bytes: Buffer): Promise<void> {
   return new Promise((resolve) => {
     sink.write(bytes, () => setImmediate(resolve));
   });

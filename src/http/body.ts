@@ -12,7 +12,7 @@ import type { HttpLimits } from './http-limits.js';
 const decompress = promisify(gunzip);
 
 /** Per connection, the last body that is being decompressed or is queued behind one. */
-const turns = new WeakMap<Socket, Promise<unknown>>();
+const pendingBodies = new WeakMap<Socket, Promise<unknown>>();
 
 /**
  * Memory budget shared by a server's request bodies. A body is charged from its first byte until it reaches the
@@ -28,7 +28,7 @@ export class BodyBudget {
   }
 
   /** Reserves `bytes` if they fit, and returns whether they did. */
-  maybeTake(bytes: number): boolean {
+  tryReserve(bytes: number): boolean {
     if (this.#heldBytes + bytes > this.maxBytes) return false;
     this.#heldBytes += bytes;
     return true;
@@ -58,13 +58,13 @@ export async function readBody(request: IncomingMessage, options: ReadOptions): 
   options.onAccepted();
   const raw = await collect(request, options);
   const { socket } = request;
-  const before = turns.get(socket);
+  const before = pendingBodies.get(socket);
   if (isRejection(raw) || (encoding !== 'gzip' && before === undefined)) return raw;
   // A pipelined call must not overtake one that is still being decompressed.
-  const turn = Promise.resolve(before).then(() => (encoding === 'gzip' ? unpack(raw, maxBytes) : raw));
-  turns.set(socket, turn);
-  const body = await turn;
-  if (turns.get(socket) === turn) turns.delete(socket);
+  const pending = Promise.resolve(before).then(() => (encoding === 'gzip' ? unpack(raw, maxBytes) : raw));
+  pendingBodies.set(socket, pending);
+  const body = await pending;
+  if (pendingBodies.get(socket) === pending) pendingBodies.delete(socket);
   return body;
 }
 
@@ -85,7 +85,7 @@ function collect(request: IncomingMessage, { limits, bodies }: ReadOptions): Pro
   return new Promise((resolve) => {
     const chunks: Buffer[] = [];
     let bytes = 0;
-    const settle = (outcome: Buffer | Rejection) => {
+    const finish = (outcome: Buffer | Rejection) => {
       clearTimeout(timer);
       request.removeListener('data', onData).removeListener('end', onEnd);
       request.removeListener('close', onClose).removeListener('error', onClose);
@@ -94,18 +94,18 @@ function collect(request: IncomingMessage, { limits, bodies }: ReadOptions): Pro
       resolve(outcome);
     };
     const onData = (chunk: Buffer) => {
-      if (bytes + chunk.length > limits.maxBodyBytes) settle(tooLarge(limits.maxBodyBytes));
-      else if (!bodies.maybeTake(chunk.length))
-        settle(reject('unavailable', 'Too many large requests at once; try again in a moment'));
+      if (bytes + chunk.length > limits.maxBodyBytes) finish(tooLarge(limits.maxBodyBytes));
+      else if (!bodies.tryReserve(chunk.length))
+        finish(reject('unavailable', 'Too many large requests at once; try again in a moment'));
       else {
         bytes += chunk.length;
         chunks.push(chunk);
       }
     };
-    const onEnd = () => settle(Buffer.concat(chunks, bytes));
-    const onClose = () => settle(reject('malformed', 'The connection ended before the body did'));
+    const onEnd = () => finish(Buffer.concat(chunks, bytes));
+    const onClose = () => finish(reject('malformed', 'The connection ended before the body did'));
     const timer = setTimeout(
-      () => settle(reject('timeout', `The body did not arrive within ${limits.bodyTimeoutMs / 1000} seconds`)),
+      () => finish(reject('timeout', `The body did not arrive within ${limits.bodyTimeoutMs / 1000} seconds`)),
       limits.bodyTimeoutMs,
     );
     request.on('data', onData).on('end', onEnd).on('close', onClose).on('error', onClose);

@@ -5,13 +5,13 @@ import type { Rejection } from '../base/rejection.js';
 /** The parts of a request that precede its body. */
 export type RequestHead = Pick<IncomingMessage, 'headers' | 'method' | 'socket' | 'url'>;
 
-export type AnswerHeaders = Readonly<Record<string, string | number>>;
+export type HttpResponseHeaders = Readonly<Record<string, string | number>>;
 
-export interface Carrier {
+export interface HttpTransport {
   readonly request: RequestHead;
   /** True if the client has disconnected. */
   readonly isClosed: boolean;
   readBody(maxBytes: number): Buffer | Rejection | Promise<Buffer | Rejection>;
   /** Sends the response. The transport adds Date and the connection headers. */
-  send(status: number, headers: AnswerHeaders, body: Buffer | undefined): void;
+  send(status: number, headers: HttpResponseHeaders, body: Buffer | undefined): void;
 }

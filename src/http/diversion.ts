@@ -4,15 +4,15 @@
  */
 import type { Socket } from 'node:net';
 
-export interface Diversion {
+export interface ProtocolSniffer {
   /** Whether this handler wants the connection. Called only for POST requests. */
   claims(firstLine: string): boolean;
   /** Takes over the socket. No bytes have been consumed, and the server's timeouts no longer apply. */
   take(socket: Socket): void;
 }
 
-export interface Sorting {
-  readonly diversions: readonly Diversion[];
+export interface SniffOptions {
+  readonly diversions: readonly ProtocolSniffer[];
   /** Timeout for the first byte, and again for the rest of the request line. */
   readonly timeoutMs: number;
   readonly onTooSlow: (socket: Socket) => void;
@@ -23,14 +23,14 @@ export interface Sorting {
 const POST = 'POST /';
 const MAX_LINE_BYTES = 512;
 
-export function sortConnection(socket: Socket, serve: (socket: Socket) => void, sorting: Sorting): void {
-  const { diversions, timeoutMs, onTooSlow, tryExempt } = sorting;
+export function sniffConnection(socket: Socket, serve: (socket: Socket) => void, options: SniffOptions): void {
+  const { diversions, timeoutMs, onTooSlow, tryExempt } = options;
   let seen: Buffer | undefined;
-  const letGo = () => {
+  const cleanUp = () => {
     clearTimeout(timer);
-    socket.off('readable', look).off('end', cut).off('close', letGo);
+    socket.off('readable', onReadable).off('end', cut).off('close', cleanUp);
   };
-  const look = () => {
+  const onReadable = () => {
     const bytes = socket.read() as Buffer | null;
     if (bytes === null) return;
     if (seen === undefined) timer.refresh();
@@ -38,18 +38,18 @@ export function sortConnection(socket: Socket, serve: (socket: Socket) => void, 
     const start = seen.toString('latin1', 0, MAX_LINE_BYTES);
     const isPost = start.startsWith(POST) || POST.startsWith(start);
     if (isPost && start.length < MAX_LINE_BYTES && !start.includes('\n')) return;
-    letGo();
+    cleanUp();
     socket.off('error', cut).unshift(seen);
-    const diversion = isPost ? diversions.find((one) => one.claims(start)) : undefined;
-    if (diversion === undefined) serve(socket);
-    else diversion.take(socket);
+    const sniffer = isPost ? diversions.find((one) => one.claims(start)) : undefined;
+    if (sniffer === undefined) serve(socket);
+    else sniffer.take(socket);
   };
   const timer = setTimeout(() => {
     if (seen === undefined && tryExempt(socket)) return;
-    letGo();
+    cleanUp();
     onTooSlow(socket);
   }, timeoutMs);
-  socket.on('error', cut).on('end', cut).on('close', letGo).on('readable', look);
+  socket.on('error', cut).on('end', cut).on('close', cleanUp).on('readable', onReadable);
 }
 
 function cut(this: Socket): void {

@@ -2,11 +2,11 @@
 import { type Rejection, reject } from '../base/rejection.js';
 import type { Caller } from '../security/caller.js';
 import { type Approver, FORBIDDEN } from '../security/rules/approver.js';
-import type { Need } from './access.js';
+import type { RequiredPermission } from './access.js';
 
 /** Returns a rejection if the caller lacks the permission. `what` names the call or path for the message. */
-export function refusalAtDoor(
-  need: Need,
+export function authorizeRoute(
+  need: RequiredPermission,
   { caller, approver, what }: { readonly caller: Caller; readonly approver: Approver; readonly what: string },
 ): Rejection | undefined {
   if (typeof need === 'string' || need.at !== 'door') return undefined;

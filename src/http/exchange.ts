@@ -8,20 +8,20 @@ import { promisify } from 'node:util';
 import { constants, gzip } from 'node:zlib';
 import { assert } from '../base/assert.js';
 import { HTTP_STATUS_OF_REJECTION, type Rejection, reject } from '../base/rejection.js';
-import { plainIp } from '../net/ip.js';
+import { unmapIpv4 } from '../net/ip.js';
 import { isEncrypted } from '../net/peer.js';
-import { type Caller, NOBODY } from '../security/caller.js';
+import { type Caller, ANONYMOUS_CALLER } from '../security/caller.js';
 import type { Action } from '../security/rules/actions.js';
 import type { ActionObject, Approver } from '../security/rules/approver.js';
-import type { Need } from './access.js';
+import type { RequiredPermission } from './access.js';
 import type { AuditLine, Auditor } from './audit/auditor.js';
-import { BodyPart, bytesOf, joinParts } from './body-parts.js';
-import type { AnswerHeaders, Carrier, RequestHead } from './carrier.js';
-import { refusalAtDoor } from './door.js';
+import { BodyPart, byteLengthOfParts, joinParts } from './body-parts.js';
+import type { HttpResponseHeaders, HttpTransport, RequestHead } from './carrier.js';
+import { authorizeRoute } from './door.js';
 import type { HttpLimits } from './http-limits.js';
 import type { IdleConnections } from './idle-connections.js';
 import type { CallDecoder } from './large/call-decoder.js';
-import { NodeCarrier } from './node-carrier.js';
+import { NodeHttpTransport } from './node-carrier.js';
 import type { StreamLimits, StreamObserver, StreamWriter } from './stream-writer.js';
 
 const compress = promisify(gzip);
@@ -32,15 +32,15 @@ const MIN_GZIP_BYTES = 1024;
 const MAX_JOINED_BYTES = 256 * 1024;
 
 /** Headers for compressible responses. Vary stops caches from serving gzip to clients that do not accept it. */
-const UNPACKED = { Vary: 'Accept-Encoding' } as const;
-const PACKED = { ...UNPACKED, 'Content-Encoding': 'gzip' } as const;
+const UNCOMPRESSED = { Vary: 'Accept-Encoding' } as const;
+const GZIPPED = { ...UNCOMPRESSED, 'Content-Encoding': 'gzip' } as const;
 /** Shared headers for bodyless responses, which almost all scheduler calls get. */
 const NO_BODY = { 'Content-Length': 0 } as const;
 
 /** Content type of error messages. It is the only one with a parameter, as in Mesos. */
 export const TEXT_PLAIN = 'text/plain; charset=utf-8';
 
-export interface Answer {
+export interface ExchangeResponse {
   readonly status: number;
   /** Sent exactly as given; left out when there is no body. */
   readonly contentType?: string | undefined;
@@ -50,19 +50,19 @@ export interface Answer {
 }
 
 /** A server's common response headers and error format. */
-export interface AnswerForm {
+export interface ResponseStyle {
   readonly headers: Readonly<Record<string, string>>;
   /** Formats an error message. */
   message(text: string): { readonly contentType: string; readonly body: string };
 }
 
-const AS_MESOS: AnswerForm = {
+const MESOS_STYLE: ResponseStyle = {
   headers: {},
   message: (body) => ({ contentType: TEXT_PLAIN, body }),
 };
 
 /** Request target after parsing. */
-export interface Target {
+export interface RequestTarget {
   /** Percent-decoded. */
   readonly path: string;
   readonly query: URLSearchParams;
@@ -77,7 +77,7 @@ export interface ExchangeOptions {
   /** Undefined if there is no audit log. */
   readonly auditor?: Auditor | undefined;
   /** Defaults to the Mesos response format. */
-  readonly form?: AnswerForm | undefined;
+  readonly form?: ResponseStyle | undefined;
 }
 
 export class Exchange {
@@ -88,23 +88,23 @@ export class Exchange {
   /** Address of the peer, without the prefix of mapped IPv4 addresses. */
   readonly remoteIp: string;
   /** The authenticated caller, which the server sets before any handler runs. */
-  caller: Caller = NOBODY;
-  readonly #carrier: Carrier;
+  caller: Caller = ANONYMOUS_CALLER;
+  readonly #transport: HttpTransport;
   readonly #options: ExchangeOptions;
-  readonly #form: AnswerForm;
+  readonly #form: ResponseStyle;
   #answered = false;
   #auditLine: AuditLine | undefined;
 
-  constructor(carrier: Carrier, target: Target, options: ExchangeOptions) {
-    const { request } = carrier;
+  constructor(transport: HttpTransport, target: RequestTarget, options: ExchangeOptions) {
+    const { request } = transport;
     this.request = request;
     this.method = request.method ?? 'GET';
     this.path = target.path;
     this.query = target.query;
-    this.remoteIp = plainIp(request.socket.remoteAddress);
-    this.#carrier = carrier;
+    this.remoteIp = unmapIpv4(request.socket.remoteAddress);
+    this.#transport = transport;
     this.#options = options;
-    this.#form = options.form ?? AS_MESOS;
+    this.#form = options.form ?? MESOS_STYLE;
   }
 
   get headers(): IncomingHttpHeaders {
@@ -123,7 +123,7 @@ export class Exchange {
 
   /** True if the client has disconnected. */
   get isClosed(): boolean {
-    return this.#carrier.isClosed;
+    return this.#transport.isClosed;
   }
 
   /** Path and query as the client sent them, for building redirects. */
@@ -143,8 +143,8 @@ export class Exchange {
   }
 
   /** Runs route-level authorization for the call or path `what`. Returns a rejection if it is denied. */
-  refusalAtDoor(need: Need, what: string): Rejection | undefined {
-    return refusalAtDoor(need, { caller: this.caller, approver: this.#options.approver, what });
+  refusalAtDoor(need: RequiredPermission, what: string): Rejection | undefined {
+    return authorizeRoute(need, { caller: this.caller, approver: this.#options.approver, what });
   }
 
   /** Sets the audit entry to write with the response. If `describe` returns undefined, only a denial is logged. */
@@ -165,34 +165,34 @@ export class Exchange {
 
   /**
    * Reads and decompresses the whole body, within the size and time limits. Pass a resulting `Rejection` to `reject`.
-   * `mostBytes` lowers the server's size limit for this request.
+   * `maxBytes` lowers the server's size limit for this request.
    */
-  readBody(mostBytes = Number.POSITIVE_INFINITY): ReturnType<Carrier['readBody']> {
-    return this.#carrier.readBody(Math.min(mostBytes, this.#options.limits.maxBodyBytes));
+  readBody(maxBytes = Number.POSITIVE_INFINITY): ReturnType<HttpTransport['readBody']> {
+    return this.#transport.readBody(Math.min(maxBytes, this.#options.limits.maxBodyBytes));
   }
 
   /** Streams the body in chunks, with no size or time limit (streamed-body.ts). */
-  streamBody(take: (chunk: Buffer) => Promise<void>, stop: AbortSignal): ReturnType<NodeCarrier['streamBody']> {
+  streamBody(take: (chunk: Buffer) => Promise<void>, stop: AbortSignal): ReturnType<NodeHttpTransport['streamBody']> {
     return this.#streams.streamBody(take, stop);
   }
 
   /** Sends the response, unless the client has disconnected. Call it at most once, and not after `openStream`. */
-  send(answer: Answer): void {
+  send(response: ExchangeResponse): void {
     assert(!this.#answered, 'an exchange is answered once');
     this.#answered = true;
-    this.#options.auditor?.note(this, answer.status, this.#auditLine);
+    this.#options.auditor?.note(this, response.status, this.#auditLine);
     if (this.isClosed) return;
-    const body = wholeOf(answer.body);
-    const isPacked = answer.headers?.['Content-Encoding'] !== undefined;
+    const body = wholeOf(response.body);
+    const isPacked = response.headers?.['Content-Encoding'] !== undefined;
     if (isInParts(body)) {
-      this.#finishInParts(answer, body);
+      this.#finishInParts(response, body);
       return;
     }
-    if (body === undefined || isPacked || body.length < MIN_GZIP_BYTES) this.#finish(answer, body);
-    else if (!this.#acceptsGzip()) this.#finish(answer, body, UNPACKED);
+    if (body === undefined || isPacked || body.length < MIN_GZIP_BYTES) this.#finish(response, body);
+    else if (!this.#acceptsGzip()) this.#finish(response, body, UNCOMPRESSED);
     else
       compress(body, { level: constants.Z_BEST_SPEED }).then(
-        (compressed) => this.#finish(answer, compressed, PACKED),
+        (compressed) => this.#finish(response, compressed, GZIPPED),
         () => this.request.socket.destroy(),
       );
   }
@@ -252,7 +252,7 @@ export class Exchange {
 
   /** Mesos begins these error texts with the status. */
   #withStatusLine(status: string, text: string): string {
-    return this.#form === AS_MESOS ? `${status}. ${text}.` : text;
+    return this.#form === MESOS_STYLE ? `${status}. ${text}.` : text;
   }
 
   /** 307 to `location`, which must carry a port (docs/protocol.md#redirects). */
@@ -290,9 +290,9 @@ export class Exchange {
     this.#streams.onAbandoned(callback);
   }
 
-  get #streams(): NodeCarrier {
-    assert(this.#carrier instanceof NodeCarrier, 'what takes a lane is asked and answered whole');
-    return this.#carrier;
+  get #streams(): NodeHttpTransport {
+    assert(this.#transport instanceof NodeHttpTransport, 'what takes a lane is asked and answered whole');
+    return this.#transport;
   }
 
   #acceptsGzip(): boolean {
@@ -308,32 +308,32 @@ export class Exchange {
     return (codings.get('gzip') ?? codings.get('*') ?? 0) > 0;
   }
 
-  #finish(answer: Answer, body: Buffer | undefined, extra?: AnswerHeaders): void {
-    if (!this.isClosed) this.#carrier.send(answer.status, this.#headersOf(answer, body?.length ?? 0, extra), body);
+  #finish(response: ExchangeResponse, body: Buffer | undefined, extra?: HttpResponseHeaders): void {
+    if (!this.isClosed) this.#transport.send(response.status, this.#headersOf(response, body?.length ?? 0, extra), body);
   }
 
-  #finishInParts(answer: Answer, parts: readonly BodyPart[]): void {
+  #finishInParts(response: ExchangeResponse, parts: readonly BodyPart[]): void {
     const packed = this.#acceptsGzip();
-    const headers = this.#headersOf(answer, packed ? undefined : bytesOf(parts), packed ? PACKED : UNPACKED);
-    this.#streams.sendParts(answer.status, headers, { parts, packed });
+    const headers = this.#headersOf(response, packed ? undefined : byteLengthOfParts(parts), packed ? GZIPPED : UNCOMPRESSED);
+    this.#streams.sendParts(response.status, headers, { parts, packed });
   }
 
   /** Builds the response headers. An undefined `length` omits Content-Length. */
-  #headersOf(answer: Answer, length: number | undefined, extra: AnswerHeaders | undefined): AnswerHeaders {
-    if (length === 0 && answer.headers === undefined && this.#form === AS_MESOS) return NO_BODY;
-    const headers: Record<string, string | number> = { ...this.#form.headers, ...answer.headers, ...extra };
-    if (length !== 0 && answer.contentType !== undefined) headers['Content-Type'] = answer.contentType;
+  #headersOf(response: ExchangeResponse, length: number | undefined, extra: HttpResponseHeaders | undefined): HttpResponseHeaders {
+    if (length === 0 && response.headers === undefined && this.#form === MESOS_STYLE) return NO_BODY;
+    const headers: Record<string, string | number> = { ...this.#form.headers, ...response.headers, ...extra };
+    if (length !== 0 && response.contentType !== undefined) headers['Content-Type'] = response.contentType;
     if (length !== undefined) headers['Content-Length'] = length;
     return headers;
   }
 }
 
 /** Converts a string or a small list of parts to one Buffer. */
-function wholeOf(body: Answer['body']): Buffer | readonly BodyPart[] | undefined {
+function wholeOf(body: ExchangeResponse['body']): Buffer | readonly BodyPart[] | undefined {
   if (typeof body === 'string') return Buffer.from(body, 'utf8');
-  return isInParts(body) && bytesOf(body) <= MAX_JOINED_BYTES ? joinParts(body) : body;
+  return isInParts(body) && byteLengthOfParts(body) <= MAX_JOINED_BYTES ? joinParts(body) : body;
 }
 
-function isInParts(body: Answer['body']): body is readonly BodyPart[] {
+function isInParts(body: ExchangeResponse['body']): body is readonly BodyPart[] {
   return Array.isArray(body);
 }

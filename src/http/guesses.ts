@@ -6,39 +6,39 @@
  * the table.
  */
 
-const MOST_WRONG = 10;
-const LATELY_MS = 60_000;
-const MOST_REMEMBERED = 10_000;
-const MOST_OF_ADDRESS = MOST_REMEMBERED / 10;
+const MAX_FAILURES = 10;
+const WINDOW_MS = 60_000;
+const MAX_KEYS = 10_000;
+const MAX_FAILURES_PER_ADDRESS = MAX_KEYS / 10;
 
-export const WAIT_SECONDS = LATELY_MS / 1000;
+export const LOGIN_RETRY_AFTER_SECONDS = WINDOW_MS / 1000;
 
-export class Guesses {
+export class LoginRateLimiter {
   readonly #pairs = new Tally();
   readonly #addresses = new Tally();
 
   /**
-   * Returns whether an attempt is allowed now. It is recorded as failed until `forgive`, because checks are slow and
+   * Returns whether an attempt is allowed now. It is recorded as failed until `recordSuccess`, because checks are slow and
    * many can run concurrently.
    */
   admits(name: string, address: string, nowMs: number): boolean {
     const pair = pairOf(name, address);
-    if (this.#pairs.count(pair, nowMs) >= MOST_WRONG) return false;
-    if (this.#addresses.count(address, nowMs) >= MOST_OF_ADDRESS) return false;
+    if (this.#pairs.count(pair, nowMs) >= MAX_FAILURES) return false;
+    if (this.#addresses.count(address, nowMs) >= MAX_FAILURES_PER_ADDRESS) return false;
     this.#pairs.add(pair, nowMs);
     this.#addresses.add(address, nowMs);
     return true;
   }
 
   /** Removes the last attempt after it succeeded. Earlier failures remain. */
-  forgive(name: string, address: string): void {
+  recordSuccess(name: string, address: string): void {
     this.#pairs.takeBack(pairOf(name, address));
     this.#addresses.takeBack(address);
   }
 
   /** Returns the number of attempts left before the limit applies. */
   left(name: string, address: string, nowMs: number): number {
-    return Math.max(0, MOST_WRONG - this.#pairs.count(pairOf(name, address), nowMs));
+    return Math.max(0, MAX_FAILURES - this.#pairs.count(pairOf(name, address), nowMs));
   }
 }
 
@@ -49,7 +49,7 @@ class Tally {
 
   count(key: string, nowMs: number): number {
     const times = this.#times.get(key) ?? [];
-    const outdated = times.findIndex((atMs) => atMs > nowMs - LATELY_MS);
+    const outdated = times.findIndex((atMs) => atMs > nowMs - WINDOW_MS);
     times.splice(0, outdated < 0 ? times.length : outdated);
     return times.length;
   }
@@ -60,7 +60,7 @@ class Tally {
     this.#times.delete(key);
     this.#times.set(key, times);
     const [oldest] = this.#times.keys();
-    if (this.#times.size > MOST_REMEMBERED && oldest !== undefined) this.#times.delete(oldest);
+    if (this.#times.size > MAX_KEYS && oldest !== undefined) this.#times.delete(oldest);
   }
 
   takeBack(key: string): void {

@@ -6,7 +6,7 @@
  * that has received anything since it was exempted is never closed here; its carrier asks again when it is idle again.
  */
 import type { Socket } from 'node:net';
-import { plainIp } from '../net/ip.js';
+import { unmapIpv4 } from '../net/ip.js';
 import { type HttpLimits, TCP_KEEP_ALIVE_MS } from './http-limits.js';
 
 interface Subscription {
@@ -51,7 +51,7 @@ export class IdleConnections {
 
   /** Exempts idle connections from the address of `socket` for as long as `stream` is open. */
   addSubscription(socket: Socket, stream: Subscription['stream']): void {
-    const ip = plainIp(socket.remoteAddress);
+    const ip = unmapIpv4(socket.remoteAddress);
     const peer: Peer = this.#peers.get(ip) ?? { subscriptions: [], subscribedAtMs: 0, exempt: new Map() };
     peer.subscriptions.push({ stream, sequence: this.#sequenceOf(socket) });
     peer.subscribedAtMs = performance.now();
@@ -63,7 +63,7 @@ export class IdleConnections {
 
   /** Returns whether an idle connection may stay open past its timeout. If so, this object closes it when the exemption ends. */
   tryExempt(socket: Socket): boolean {
-    const exempt = this.#peers.get(plainIp(socket.remoteAddress))?.exempt;
+    const exempt = this.#peers.get(unmapIpv4(socket.remoteAddress))?.exempt;
     if (exempt === undefined) return false;
     if (exempt.get(socket) === socket.bytesRead) return true;
     exempt.delete(socket);

@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import type { Rejection } from '../base/rejection.js';
 import { type BodyBudget, readBody } from './body.js';
 import { type BodyPart, writeParts } from './body-parts.js';
-import type { AnswerHeaders, Carrier } from './carrier.js';
+import type { HttpResponseHeaders, HttpTransport } from './carrier.js';
 import { type HttpLimits, TCP_KEEP_ALIVE_MS } from './http-limits.js';
 import { type StreamLimits, type StreamObserver, StreamWriter } from './stream-writer.js';
 import { readStreamedBody } from './streamed-body.js';
@@ -16,25 +16,25 @@ const closing = new WeakSet<Socket>();
  * Whether the request follows a `Connection: close` response. It must be ignored because the client will resend it (RFC
  * 9112, section 9.6), but `node:http` still delivers it.
  */
-export function isBehindLastAnswer(request: IncomingMessage): boolean {
+export function followsConnectionClose(request: IncomingMessage): boolean {
   return closing.has(request.socket);
 }
 
-export interface NodeCarrierOptions {
+export interface NodeHttpTransportOptions {
   readonly limits: HttpLimits;
   readonly bodies: BodyBudget;
   /** The client waits for 100 Continue before it sends the body. */
   readonly expectsContinue: boolean;
 }
 
-export class NodeCarrier implements Carrier {
+export class NodeHttpTransport implements HttpTransport {
   readonly request: IncomingMessage;
   readonly #response: ServerResponse;
-  readonly #options: NodeCarrierOptions;
+  readonly #options: NodeHttpTransportOptions;
   /** Whether a handler has begun to read the body. */
   #isBodyRequested = false;
 
-  constructor(request: IncomingMessage, response: ServerResponse, options: NodeCarrierOptions) {
+  constructor(request: IncomingMessage, response: ServerResponse, options: NodeHttpTransportOptions) {
     this.request = request;
     this.#response = response;
     this.#options = options;
@@ -49,18 +49,18 @@ export class NodeCarrier implements Carrier {
     return readBody(this.request, {
       limits: { ...limits, maxBodyBytes },
       bodies,
-      onAccepted: () => this.#askForBody(),
+      onAccepted: () => this.#requestBody(),
     });
   }
 
   streamBody(take: (chunk: Buffer) => Promise<void>, stop: AbortSignal): ReturnType<typeof readStreamedBody> {
-    this.#askForBody();
+    this.#requestBody();
     // Only TCP keep-alive can detect a dead client here.
     this.request.socket.setKeepAlive(true, TCP_KEEP_ALIVE_MS);
     return readStreamedBody(this.request, take, stop);
   }
 
-  send(status: number, headers: AnswerHeaders, body: Buffer | undefined): void {
+  send(status: number, headers: HttpResponseHeaders, body: Buffer | undefined): void {
     const response = this.#response;
     this.#begin(status, headers);
     if (this.#isRead) {
@@ -72,7 +72,7 @@ export class NodeCarrier implements Carrier {
     this.#drainThenEnd();
   }
 
-  sendParts(status: number, headers: AnswerHeaders, body: { parts: readonly BodyPart[]; packed: boolean }): void {
+  sendParts(status: number, headers: HttpResponseHeaders, body: { parts: readonly BodyPart[]; packed: boolean }): void {
     const { parts, packed } = body;
     const response = this.#response;
     this.#begin(status, headers);
@@ -102,7 +102,7 @@ export class NodeCarrier implements Carrier {
     body.once('error', cut).once('aborted', cut).pipe(response, { end: false });
   }
 
-  openStream(headers: AnswerHeaders, options: { limits: StreamLimits; observer: StreamObserver }): StreamWriter {
+  openStream(headers: HttpResponseHeaders, options: { limits: StreamLimits; observer: StreamObserver }): StreamWriter {
     // Headers that are set one by one stay in memory as long as the stream is open.
     this.#response.writeHead(200, headers);
     return new StreamWriter(this.#response, options);
@@ -114,12 +114,12 @@ export class NodeCarrier implements Carrier {
     });
   }
 
-  #askForBody(): void {
+  #requestBody(): void {
     this.#isBodyRequested = true;
     if (this.#options.expectsContinue) this.#response.writeContinue();
   }
 
-  #begin(status: number, headers: AnswerHeaders): void {
+  #begin(status: number, headers: HttpResponseHeaders): void {
     const response = this.#response;
     response.statusCode = status;
     for (const [name, value] of Object.entries(headers)) response.setHeader(name, value);

@@ -1,12 +1,12 @@
 /** Parses request targets, query strings and forms. Pure. See docs/protocol.md#requests-and-answers. */
 import { type Rejection, reject } from '../base/rejection.js';
-import type { Target } from './exchange.js';
+import type { RequestTarget } from './exchange.js';
 
 /** Returns the path and query of a request target in origin or absolute form. A fragment is dropped. */
 export function parseTarget(
   url: string,
   parseQuery: (text: string) => URLSearchParams = (text) => new URLSearchParams(text),
-): Target | Rejection {
+): RequestTarget | Rejection {
   const [, path = '', query = ''] = /^(?:https?:\/\/[^/?#]*)?([^?#]*)(?:\?([^#]*))?/i.exec(url) ?? [];
   if (!path.startsWith('/') && path !== '') return reject('malformed', 'The request target is not an absolute path');
   try {

@@ -6,14 +6,14 @@
  */
 import { unescape as unescapePath } from 'node:querystring';
 import { assert } from '../base/assert.js';
-import type { Access } from './access.js';
+import type { RouteAccess } from './access.js';
 import type { Exchange } from './exchange.js';
 
 /** The handler of one path. GET implies HEAD. */
 export interface Route {
   readonly methods: readonly ('GET' | 'POST' | 'PUT' | 'DELETE')[];
   /** Access requirements. Authentication runs before the method check. */
-  readonly access: Access;
+  readonly access: RouteAccess;
   /** Handles the request, now or later. An exception or rejection is logged and results in a 500. */
   handle(exchange: Exchange): void | Promise<void>;
   /**

@@ -14,51 +14,51 @@ import { HTTP_STATUS_OF_REJECTION, isRejection, type Rejection, reject } from '.
 import type { Logger } from '../base/system/logger.js';
 import { maxConnections } from '../base/system/open-files.js';
 import { type Endpoint, hostAndPort } from '../net/address.js';
-import { plainIp } from '../net/ip.js';
+import { unmapIpv4 } from '../net/ip.js';
 import { createHttpServer, listen, STATUS_CODES, serveSocket } from '../net/listen.js';
 import type { SecurePort } from '../net/secure-port.js';
-import { type Caller, NOBODY } from '../security/caller.js';
+import { type Caller, ANONYMOUS_CALLER } from '../security/caller.js';
 import { ALLOWS_EVERYTHING, type Approver } from '../security/rules/approver.js';
-import type { Access, Realm } from './access.js';
-import { type Auditor, lineOfRequest } from './audit/auditor.js';
-import { type Asking, type Authenticator, type Proven, Unproven } from './authenticator.js';
+import type { RouteAccess, Realm } from './access.js';
+import { type Auditor, auditLineOfRequest } from './audit/auditor.js';
+import { type RequestCredentials, type Authenticator, type AuthenticationOutcome, AuthenticationFailure } from './authenticator.js';
 import { BodyBudget } from './body.js';
-import type { Carrier } from './carrier.js';
-import { type Diversion, type Sorting, sortConnection } from './diversion.js';
-import { refusalAtDoor } from './door.js';
-import { type AnswerForm, Exchange, type ExchangeOptions, TEXT_PLAIN } from './exchange.js';
+import type { HttpTransport } from './carrier.js';
+import { type ProtocolSniffer, type SniffOptions, sniffConnection } from './diversion.js';
+import { authorizeRoute } from './door.js';
+import { type ResponseStyle, Exchange, type ExchangeOptions, TEXT_PLAIN } from './exchange.js';
 import type { HostGuard } from './host-guard.js';
 import { ACCEPT_QUEUE, DEFAULT_HTTP_LIMITS, type HttpLimits } from './http-limits.js';
 import { IdleConnections } from './idle-connections.js';
 import { IncomingRequest } from './incoming-request.js';
-import { Lanes } from './lanes/lanes.js';
-import type { LaneRule } from './lanes/plain-head.js';
+import { HttpFastPath } from './lanes/lanes.js';
+import type { FastPathRule } from './lanes/plain-head.js';
 import { CallDecoder } from './large/call-decoder.js';
 import { describeListener } from './listener-owner.js';
-import { isBehindLastAnswer, NodeCarrier } from './node-carrier.js';
+import { followsConnectionClose, NodeHttpTransport } from './node-carrier.js';
 import { NodeConnections } from './node-connections.js';
 import { parseMesosQuery, parseTarget } from './request-target.js';
 import type { Route, Router } from './router.js';
-import { FOREIGN_PAGE, isForeignPage, type Wish } from './site-guard.js';
+import { CROSS_SITE_MESSAGE, isForbiddenCrossSite, type RequestEffects } from './site-guard.js';
 
 /**
- * Takes over the socket of an `Upgrade` request, or returns a rejection. `head` holds bytes received after the request.
+ * Takes over the socket of an `UpgradeRoute` request, or returns a rejection. `head` holds bytes received after the request.
  */
 export type UpgradeHandler = (
   request: IncomingMessage,
   socket: Socket,
   head: Buffer,
   caller: Caller,
-) => UpgradeRefusal | undefined;
+) => UpgradeRejection | undefined;
 
 /** An upgrade protocol's handler. As with routes, the request is authenticated first. */
-export interface Upgrade {
-  readonly access: Access;
+export interface UpgradeRoute {
+  readonly access: RouteAccess;
   readonly take: UpgradeHandler;
 }
 
-/** The response to a rejected `Upgrade` request. The connection closes after it. */
-export interface UpgradeRefusal {
+/** The response to a rejected `UpgradeRoute` request. The connection closes after it. */
+export interface UpgradeRejection {
   readonly status: number;
   readonly message: string;
   readonly headers?: Readonly<Record<string, string>> | undefined;
@@ -72,11 +72,11 @@ export interface HttpServerOptions {
   /** TLS settings. Undefined means plain HTTP. */
   readonly secure?: SecurePort | undefined;
   /** By lower-case protocol, for example `mesoctl-link/1`. */
-  readonly upgrades?: ReadonlyMap<string, Upgrade> | undefined;
+  readonly upgrades?: ReadonlyMap<string, UpgradeRoute> | undefined;
   /** Another protocol handler that may claim connections by their request line. */
-  readonly diversion?: Diversion | undefined;
+  readonly diversion?: ProtocolSniffer | undefined;
   /** Selects requests for the fast path. If undefined, `node:http` parses all requests. */
-  readonly lane?: LaneRule | undefined;
+  readonly lane?: FastPathRule | undefined;
   /** If undefined, every request is anonymous. */
   readonly authenticator?: Authenticator | undefined;
   /** If undefined, every action is allowed. */
@@ -84,7 +84,7 @@ export interface HttpServerOptions {
   /** Undefined if there is no audit log. */
   readonly auditor?: Auditor | undefined;
   /** Defaults to the Mesos response format. */
-  readonly form?: AnswerForm | undefined;
+  readonly form?: ResponseStyle | undefined;
 }
 
 /** The realms of the calls that subscribed schedulers and executors make. */
@@ -94,17 +94,17 @@ export class HttpServer {
   readonly #options: HttpServerOptions;
   readonly #limits: HttpLimits;
   readonly #bodies: BodyBudget;
-  readonly #ofExchanges: ExchangeOptions;
-  readonly #lanes: Lanes | undefined;
+  readonly #exchangeOptions: ExchangeOptions;
+  readonly #fastPath: HttpFastPath | undefined;
   readonly #server: Server;
-  readonly #sorting: Sorting;
+  readonly #sniffOptions: SniffOptions;
   readonly #idle: IdleConnections;
   readonly #nodeConnections = new NodeConnections();
   readonly #sockets = new Set<Socket>();
   /** Per connection, the last request that is being authenticated or is queued behind one. */
   readonly #identifying = new WeakMap<Socket, Promise<void>>();
   #acceptedCount = 0;
-  #toldOfTooMany = false;
+  #hasWarnedOfLimit = false;
 
   constructor(options: HttpServerOptions) {
     this.#options = options;
@@ -114,19 +114,19 @@ export class HttpServer {
     const idle = new IdleConnections(this.#limits);
     const tryExempt = (socket: Socket) => idle.tryExempt(socket);
     this.#idle = idle;
-    this.#ofExchanges = { limits: this.#limits, calls: new CallDecoder(logger), idle, approver, auditor, form };
-    this.#lanes =
+    this.#exchangeOptions = { limits: this.#limits, calls: new CallDecoder(logger), idle, approver, auditor, form };
+    this.#fastPath =
       lane &&
-      new Lanes({
+      new HttpFastPath({
         rule: lane,
         limits: this.#limits,
-        onRequest: (carrier) => this.#onRequest(carrier),
+        onRequest: (transport) => this.#onRequest(transport),
         onTooSlow: endAsTooSlow,
         tryExempt,
         serve: (socket) => serveSocket(this.#server, socket),
       });
-    const diversions = [this.#lanes, diversion].filter((one) => one !== undefined);
-    this.#sorting = { diversions, timeoutMs: this.#limits.headersTimeoutMs, onTooSlow: endAsTooSlow, tryExempt };
+    const diversions = [this.#fastPath, diversion].filter((one) => one !== undefined);
+    this.#sniffOptions = { diversions, timeoutMs: this.#limits.headersTimeoutMs, onTooSlow: endAsTooSlow, tryExempt };
     this.#server = createHttpServer(
       {
         IncomingMessage: IncomingRequest,
@@ -141,9 +141,9 @@ export class HttpServer {
       (socket, serve) => {
         // With TLS, this is another socket than that of the `connection` event.
         idle.noteConnection(socket);
-        sortConnection(socket, serve, this.#sorting);
+        sniffConnection(socket, serve, this.#sniffOptions);
       },
-      this.#sorting,
+      this.#sniffOptions,
     );
     // With this listener, Node no longer closes a connection on a timeout. Responses have timeout listeners of their own.
     this.#server.on('timeout', (socket: Socket) => {
@@ -152,8 +152,8 @@ export class HttpServer {
     this.#server.on('checkContinue', (request, response) => this.#onNodeRequest(request, response, true));
     this.#server.on('upgrade', (request, socket, head) => this.#onUpgrade(request, socket, head));
     this.#server.on('clientError', (error, socket) => this.#onClientError(error, socket));
-    const most = this.#limits.maxConnections ?? maxConnections();
-    if (most !== undefined) this.#server.maxConnections = most;
+    const limit = this.#limits.maxConnections ?? maxConnections();
+    if (limit !== undefined) this.#server.maxConnections = limit;
     this.#server.on('drop', () => this.#onTooMany());
     const sockets = this.#sockets;
     // All sockets share one listener, because `once` allocates three objects per socket.
@@ -174,8 +174,8 @@ export class HttpServer {
   }
 
   /** Number of fast-path connections. */
-  get laneCount(): number {
-    return this.#lanes?.size ?? 0;
+  get fastPathCount(): number {
+    return this.#fastPath?.size ?? 0;
   }
 
   /** Total number of accepted connections. */
@@ -199,7 +199,7 @@ export class HttpServer {
 
   /** Serves HTTP requests on an upgraded socket, such as a tunnel. */
   serve(socket: Socket): void {
-    sortConnection(socket, () => serveSocket(this.#server, socket), { ...this.#sorting, diversions: [] });
+    sniffConnection(socket, () => serveSocket(this.#server, socket), { ...this.#sniffOptions, diversions: [] });
   }
 
   /** Stops accepting connections and closes idle ones. Active ones get `graceMs` to finish. */
@@ -216,19 +216,19 @@ export class HttpServer {
     await Promise.all(
       Array.from(this.#sockets, (socket) => new Promise<void>((gone) => socket.once('close', () => gone()).destroy())),
     );
-    this.#ofExchanges.calls.close();
+    this.#exchangeOptions.calls.close();
   }
 
   #closeIdle(isExempt: (socket: Socket) => boolean): void {
     for (const socket of this.#nodeConnections.idle()) if (!isExempt(socket)) socket.destroy();
-    this.#lanes?.closeIdle(isExempt);
+    this.#fastPath?.closeIdle(isExempt);
   }
 
   /** Handles a connection dropped at the limit by closing idle connections, so that the next one can be accepted. */
   #onTooMany(): void {
-    this.#closeIdle(this.#sorting.tryExempt);
-    if (this.#toldOfTooMany) return;
-    this.#toldOfTooMany = true;
+    this.#closeIdle(this.#sniffOptions.tryExempt);
+    if (this.#hasWarnedOfLimit) return;
+    this.#hasWarnedOfLimit = true;
     this.#options.logger.warn(
       { connections: this.#sockets.size, remedy: 'raise the hard limit: LimitNOFILE= of the service, or ulimit -Hn' },
       'more connections than this process may hold: new ones are closed',
@@ -236,27 +236,27 @@ export class HttpServer {
   }
 
   #onNodeRequest(request: IncomingMessage, response: ServerResponse, expectsContinue: boolean): void {
-    if (isBehindLastAnswer(request)) {
+    if (followsConnectionClose(request)) {
       request.resume();
       return;
     }
     this.#nodeConnections.addRequest(request.socket, response);
     this.#onRequest(
-      new NodeCarrier(request, response, { limits: this.#limits, bodies: this.#bodies, expectsContinue }),
+      new NodeHttpTransport(request, response, { limits: this.#limits, bodies: this.#bodies, expectsContinue }),
     );
   }
 
-  #onRequest(carrier: Carrier): void {
-    const { request } = carrier;
+  #onRequest(transport: HttpTransport): void {
+    const { request } = transport;
     request.url = this.#options.router.normalizeTarget(request.url ?? '/');
     const { headers, method, socket, url } = request;
     const userAgent = headers['user-agent'];
     this.#options.logger.debug({ method, url, from: socket.remoteAddress, userAgent }, 'request');
     const target = parseTarget(url ?? '/', this.#options.form === undefined ? parseMesosQuery : undefined);
     const exchange = new Exchange(
-      carrier,
+      transport,
       isRejection(target) ? { path: '/', query: new URLSearchParams() } : target,
-      this.#ofExchanges,
+      this.#exchangeOptions,
     );
     if (!this.#options.hostGuard.allows(request.headers.host)) {
       exchange.reject(foreignHost(request.headers.host));
@@ -268,17 +268,17 @@ export class HttpServer {
 
   #dispatch(exchange: Exchange): void {
     const found = this.#options.router.find(exchange.path);
-    if (isForeignPage(exchange.headers, wishOf(exchange, found?.route))) {
-      exchange.reject(reject('forbidden', FOREIGN_PAGE));
+    if (isForbiddenCrossSite(exchange.headers, effectsOf(exchange, found?.route))) {
+      exchange.reject(reject('forbidden', CROSS_SITE_MESSAGE));
       return;
     }
     if (found === undefined) {
       exchange.refusePath(`There is nothing at ${printable(exchange.path)}`);
       return;
     }
-    this.#identify(exchange, found.route.access.realm, (proven) => {
-      if (proven instanceof Unproven) exchange.reject(proven.rejection, proven.headers);
-      else this.#handle(exchange, found.route, proven);
+    this.#identify(exchange, found.route.access.realm, (outcome) => {
+      if (outcome instanceof AuthenticationFailure) exchange.reject(outcome.rejection, outcome.headers);
+      else this.#handle(exchange, found.route, outcome);
     });
   }
 
@@ -286,18 +286,18 @@ export class HttpServer {
    * Authenticates a request, synchronously if possible. Pipelined requests of a connection continue in order, however
    * long each takes.
    */
-  #identify(asking: Asking, realm: Realm, goOn: (proven: Proven) => void): void {
+  #identify(credentials: RequestCredentials, realm: Realm, proceed: (outcome: AuthenticationOutcome) => void): void {
     const { authenticator } = this.#options;
-    const { socket } = asking.request;
-    const proven = realm === 'open' ? NOBODY : (authenticator?.authenticate(asking, realm) ?? NOBODY);
+    const { socket } = credentials.request;
+    const outcome = realm === 'open' ? ANONYMOUS_CALLER : (authenticator?.authenticate(credentials, realm) ?? ANONYMOUS_CALLER);
     const before = this.#identifying.get(socket);
-    if (before === undefined && !(proven instanceof Promise)) {
-      goOn(proven);
+    if (before === undefined && !(outcome instanceof Promise)) {
+      proceed(outcome);
       return;
     }
-    const going = Promise.all([proven, before]).then(([found]) => {
+    const going = Promise.all([outcome, before]).then(([found]) => {
       if (this.#identifying.get(socket) === going) this.#identifying.delete(socket);
-      goOn(found);
+      proceed(found);
     });
     this.#identifying.set(socket, going);
   }
@@ -311,7 +311,7 @@ export class HttpServer {
       return;
     }
     const { need } = route.access;
-    exchange.tellAuditor(() => lineOfRequest(exchange, need, method === 'GET' && route.getActs !== true));
+    exchange.tellAuditor(() => auditLineOfRequest(exchange, need, method === 'GET' && route.getActs !== true));
     const refusal = exchange.refusalAtDoor(need, exchange.path);
     if (refusal !== undefined) {
       exchange.reject(refusal);
@@ -342,27 +342,27 @@ export class HttpServer {
     const upgrade = this.#options.upgrades?.get((request.headers.upgrade ?? '').toLowerCase());
     if (!this.#options.hostGuard.allows(request.headers.host))
       endWith(socket, { status: 403, message: foreignHost(request.headers.host).message });
-    else if (isForeignPage(request.headers, { acts: true, asScript: false }))
-      endWith(socket, { status: 403, message: FOREIGN_PAGE });
+    else if (isForbiddenCrossSite(request.headers, { acts: true, asScript: false }))
+      endWith(socket, { status: 403, message: CROSS_SITE_MESSAGE });
     else if (upgrade === undefined)
       endWith(socket, { status: 400, message: 'This server does not speak that protocol' });
     else if (hasBody(request)) endWith(socket, { status: 400, message: 'A request for an upgrade must have no body' });
     else
-      this.#identify(askingOf(request), upgrade.access.realm, (proven) => {
-        const isKnown = !(proven instanceof Unproven);
+      this.#identify(credentialsOf(request), upgrade.access.realm, (outcome) => {
+        const isKnown = !(outcome instanceof AuthenticationFailure);
         const refusal = isKnown
-          ? (this.#refusalAtDoor(upgrade, request, proven) ?? upgrade.take(request, socket, head, proven))
-          : refusalOf(proven);
+          ? (this.#authorizeUpgrade(upgrade, request, outcome) ?? upgrade.take(request, socket, head, outcome))
+          : refusalOf(outcome);
         if (refusal === undefined) return;
-        const audited = { caller: isKnown ? proven : NOBODY, remoteIp: plainIp(socket.remoteAddress), request };
+        const audited = { caller: isKnown ? outcome : ANONYMOUS_CALLER, remoteIp: unmapIpv4(socket.remoteAddress), request };
         this.#options.auditor?.note(audited, refusal.status, undefined);
         endWith(socket, refusal);
       });
   }
 
-  #refusalAtDoor({ access }: Upgrade, { url = '' }: IncomingMessage, caller: Caller): UpgradeRefusal | undefined {
-    const { approver } = this.#ofExchanges;
-    const refusal = refusalAtDoor(access.need, { caller, approver, what: url.replace(/\?.*/, '') });
+  #authorizeUpgrade({ access }: UpgradeRoute, { url = '' }: IncomingMessage, caller: Caller): UpgradeRejection | undefined {
+    const { approver } = this.#exchangeOptions;
+    const refusal = authorizeRoute(access.need, { caller, approver, what: url.replace(/\?.*/, '') });
     return refusal && { status: HTTP_STATUS_OF_REJECTION[refusal.code], message: refusal.message };
   }
 
@@ -384,20 +384,20 @@ function hasBody({ headers }: IncomingMessage): boolean {
   return headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) > 0;
 }
 
-function askingOf(request: IncomingMessage): Asking {
+function credentialsOf(request: IncomingMessage): RequestCredentials {
   const target = parseTarget(request.url ?? '/');
   return {
     request,
     query: isRejection(target) ? new URLSearchParams() : target.query,
-    remoteIp: plainIp(request.socket.remoteAddress),
+    remoteIp: unmapIpv4(request.socket.remoteAddress),
   };
 }
 
-function refusalOf({ rejection, headers }: Unproven): UpgradeRefusal {
+function refusalOf({ rejection, headers }: AuthenticationFailure): UpgradeRejection {
   return { status: HTTP_STATUS_OF_REJECTION[rejection.code], message: rejection.message, headers };
 }
 
-function wishOf(exchange: Exchange, route: Route | undefined): Wish {
+function effectsOf(exchange: Exchange, route: Route | undefined): RequestEffects {
   const isRead = exchange.method === 'GET' || exchange.method === 'HEAD';
   return { acts: !isRead || route?.getActs === true, asScript: exchange.query.has('jsonp') };
 }
@@ -414,7 +414,7 @@ function printable(text: string): string {
   return clean.length > 200 ? `${clean.slice(0, 200)}...` : clean;
 }
 
-function endWith(socket: Socket, refusal: UpgradeRefusal): void {
+function endWith(socket: Socket, refusal: UpgradeRejection): void {
   const body = refusal.message;
   const head = [
     `HTTP/1.1 ${refusal.status} ${STATUS_CODES[refusal.status] ?? 'Error'}`,

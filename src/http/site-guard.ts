@@ -10,25 +10,25 @@
 import type { IncomingHttpHeaders } from 'node:http';
 
 /** The properties of a request that the CSRF check needs. */
-export interface Wish {
+export interface RequestEffects {
   /** True for any method except GET and HEAD, for upgrades, and for a GET with side effects. */
   readonly acts: boolean;
   /** True if the response is JSONP, which other sites could read. */
   readonly asScript: boolean;
 }
 
-export const FOREIGN_PAGE =
+export const CROSS_SITE_MESSAGE =
   "Requests from other sites are refused: the page's origin is not the Host of this request (a proxy in between must keep it)";
 
 /** Whether the request comes from another origin or site and must be rejected. */
-export function isForeignPage(headers: IncomingHttpHeaders, { acts, asScript }: Wish): boolean {
+export function isForbiddenCrossSite(headers: IncomingHttpHeaders, { acts, asScript }: RequestEffects): boolean {
   const site = headers['sec-fetch-site'];
-  const isTold = site !== undefined || !/^Mozilla\//.test(headers['user-agent'] ?? '');
+  const skipsReferer = site !== undefined || !/^Mozilla\//.test(headers['user-agent'] ?? '');
   if (acts) {
-    const origin = headers.origin ?? (isTold ? undefined : refererOf(headers)?.origin);
+    const origin = headers.origin ?? (skipsReferer ? undefined : refererOf(headers)?.origin);
     return site === 'cross-site' || site === 'same-site' || !isOwnOrigin(origin, headers.host);
   }
-  if (!isTold)
+  if (!skipsReferer)
     return asScript && refererOf(headers)?.hostname !== refererOf({ referer: `http://${headers.host}` })?.hostname;
   return site === 'cross-site' && (asScript || headers['sec-fetch-dest'] === 'script');
 }

@@ -55,7 +55,7 @@ const LARGE_RECORD = 64 * 1024;
 const MAX_FRAME = 16;
 
 /** The records of one socket write. */
-interface Lot {
+interface Batch {
   readonly records: Buffer[];
   bytes: number;
   /** The part of `bytes` that belongs to snapshots. */
@@ -64,12 +64,12 @@ interface Lot {
 
 /** Created by `Exchange.openStream`. The constructor flushes the response headers. */
 export class StreamWriter {
-  static readonly #sendLot = (writer: StreamWriter) => writer.#send();
+  static readonly #sendBatch = (writer: StreamWriter) => writer.#send();
   readonly #response: ServerResponse;
   readonly #limits: StreamLimits;
   readonly #observer: StreamObserver;
   /** Records written in the current event-loop tick. */
-  #lot: Lot | undefined;
+  #batch: Batch | undefined;
   #queuedBytes = 0;
   #snapshotBytes = 0;
   #backlogged = false;
@@ -110,7 +110,7 @@ export class StreamWriter {
       this.#close('queue-full');
       return false;
     }
-    this.#tellBacklog();
+    this.#reportBacklog();
     return !this.#closed;
   }
 
@@ -121,7 +121,7 @@ export class StreamWriter {
   writeSnapshot(record: Buffer): boolean {
     if (this.#closed || this.#ending) return false;
     this.#queue(record, record.length);
-    this.#tellBacklog();
+    this.#reportBacklog();
     return !this.#closed;
   }
 
@@ -155,44 +155,44 @@ export class StreamWriter {
   }
 
   #queue(record: Buffer, snapshotBytes: number): void {
-    if (this.#lot === undefined) {
-      this.#lot = { records: [], bytes: 0, snapshotBytes: 0 };
-      process.nextTick(StreamWriter.#sendLot, this);
+    if (this.#batch === undefined) {
+      this.#batch = { records: [], bytes: 0, snapshotBytes: 0 };
+      process.nextTick(StreamWriter.#sendBatch, this);
     }
-    this.#lot.records.push(record);
-    this.#lot.bytes += record.length;
-    this.#lot.snapshotBytes += snapshotBytes;
+    this.#batch.records.push(record);
+    this.#batch.bytes += record.length;
+    this.#batch.snapshotBytes += snapshotBytes;
     this.#queuedBytes += record.length;
     this.#snapshotBytes += snapshotBytes;
   }
 
   #send(): void {
-    const lot = this.#lot;
-    this.#lot = undefined;
-    if (lot === undefined || this.#closed) return;
+    const batch = this.#batch;
+    this.#batch = undefined;
+    if (batch === undefined || this.#closed) return;
     const { chunkedEncoding, req, socket } = this.#response;
     if (socket?.writable !== true) {
       this.#close('client-closed');
       return;
     }
-    const onTaken = () => this.#onTaken(lot);
+    const onTaken = () => this.#onTaken(batch);
     if (req.method === 'HEAD') {
       process.nextTick(onTaken);
       return;
     }
-    const pieces = chunkedEncoding ? toChunks(lot.records) : lot.records;
+    const buffers = chunkedEncoding ? toChunks(batch.records) : batch.records;
     socket.cork();
-    for (const [at, piece] of pieces.entries()) socket.write(piece, at === pieces.length - 1 ? onTaken : undefined);
+    for (const [at, buffer] of buffers.entries()) socket.write(buffer, at === buffers.length - 1 ? onTaken : undefined);
     socket.uncork();
   }
 
-  #tellBacklog(): void {
+  #reportBacklog(): void {
     if (this.#backlogged || this.#queuedBytes <= this.#limits.backlogBytes) return;
     this.#backlogged = true;
     this.#observer.onBacklog?.(true);
   }
 
-  #onTaken({ bytes, snapshotBytes }: Lot): void {
+  #onTaken({ bytes, snapshotBytes }: Batch): void {
     this.#queuedBytes -= bytes;
     this.#snapshotBytes -= snapshotBytes;
     if (this.#closed || !this.#backlogged || this.#queuedBytes >= this.#limits.backlogBytes / 2) return;
@@ -207,7 +207,7 @@ export class StreamWriter {
   #close(reason: StreamCloseReason): void {
     if (this.#closed) return;
     this.#closed = true;
-    this.#lot = undefined;
+    this.#batch = undefined;
     clearTimeout(this.#endTimer);
     if (reason !== 'ended') this.#response.destroy();
     this.#observer.onClosed(reason);
@@ -218,7 +218,7 @@ export class StreamWriter {
 function toChunks(records: readonly Buffer[]): readonly Buffer[] {
   const copied = records.reduce((sum, { length }) => sum + (length < LARGE_RECORD ? length : 0), 0);
   const text = Buffer.allocUnsafe(copied + records.length * MAX_FRAME);
-  const pieces: Buffer[] = [];
+  const buffers: Buffer[] = [];
   let from = 0;
   let to = 0;
   for (const record of records) {
@@ -229,11 +229,11 @@ function toChunks(records: readonly Buffer[]): readonly Buffer[] {
       text.set(record, to);
       to += record.length;
     } else {
-      pieces.push(text.subarray(from, to), record);
+      buffers.push(text.subarray(from, to), record);
       from = to;
     }
     to += text.write('\r\n', to, 'latin1');
   }
-  pieces.push(text.subarray(from, to));
-  return pieces;
+  buffers.push(text.subarray(from, to));
+  return buffers;
 }

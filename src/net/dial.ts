@@ -20,8 +20,8 @@ import type { Duplex } from 'node:stream';
 import { connect as connectTls, createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import { urlToHttpOptions } from 'node:url';
 import type { Address } from './address.js';
-import type { Place } from './place.js';
-import { proofFor, speaksNoTls, type Trust } from './trust.js';
+import type { SocketEndpoint } from './place.js';
+import { tlsVerificationFor, speaksNoTls, type Trust } from './trust.js';
 
 /** Maximum length of a Unix socket path. */
 const MAX_PATH_BYTES = 107;
@@ -36,7 +36,7 @@ export { rootCertificates } from 'node:tls';
  */
 export function dial({ host, port }: Address, trust?: Trust): Socket {
   if (trust === undefined) return connect({ host, port, noDelay: true });
-  const { options, problemWith } = proofFor(host, trust);
+  const { options, problemWith } = tlsVerificationFor(host, trust);
   const socket = connectTls({ ...options, host, port });
   socket.setNoDelay(true);
   if (problemWith !== undefined)
@@ -51,7 +51,7 @@ export function dial({ host, port }: Address, trust?: Trust): Socket {
  * Connects with TLS and falls back to plaintext if the server does not speak it (`plainToo`). Calls `done` once the
  * protocol is known.
  */
-function dialEither(address: Address, trust: Trust, done: Connected): void {
+function dialWithPlaintextFallback(address: Address, trust: Trust, done: Connected): void {
   const socket = dial(address, trust);
   const onError = (error: Error) => {
     if (speaksNoTls(error)) done(null, dial(address));
@@ -63,22 +63,22 @@ function dialEither(address: Address, trust: Trust, done: Connected): void {
 }
 
 /** Connects to a Unix socket. */
-export function dialLocal(path: string): Socket {
+export function dialUnixSocket(path: string): Socket {
   return connect({ path });
 }
 
-export function dialPlace(place: Place): Socket {
-  return 'socket' in place ? dialLocal(place.socket) : dial(place.address);
+export function dialEndpoint(target: SocketEndpoint): Socket {
+  return 'socket' in target ? dialUnixSocket(target.socket) : dial(target.address);
 }
 
 /** Connects to the Unix socket `name` in `directory`, even if the path exceeds the socket address limit. */
-export function dialIn(directory: string, name: string): Socket {
+export function dialUnixSocketIn(directory: string, name: string): Socket {
   const path = join(directory, name);
-  if (Buffer.byteLength(path) <= MAX_PATH_BYTES) return dialLocal(path);
+  if (Buffer.byteLength(path) <= MAX_PATH_BYTES) return dialUnixSocket(path);
   let descriptor: number | undefined;
   try {
     descriptor = openSync(directory, 'r');
-    return dialLocal(`/proc/self/fd/${descriptor}/${name}`);
+    return dialUnixSocket(`/proc/self/fd/${descriptor}/${name}`);
   } catch (error) {
     return new Socket().destroy(error as Error);
   } finally {
@@ -107,7 +107,7 @@ type Connected = (error: Error | null, socket: Duplex) => void;
 /** For node:http: returns the connection, or calls `done` with it. */
 function connectWith(trust: Trust, address: Address, done: Connected): Socket | undefined {
   if (trust.plainToo !== true) return dial(address, trust);
-  dialEither(address, trust, done);
+  dialWithPlaintextFallback(address, trust, done);
   return undefined;
 }
 
@@ -130,7 +130,7 @@ export interface UrlTls {
 interface UrlOptions extends Pick<SecureRequestOptions, 'headers' | 'maxHeaderSize' | 'method' | 'signal'> {
   readonly tls?: UrlTls | undefined;
   /** Keep-alive pool for direct connections. Proxied requests do not use it. */
-  readonly kept?: KeptConnections | undefined;
+  readonly kept?: UrlConnectionPools | undefined;
 }
 
 /**
@@ -149,13 +149,13 @@ export function dialUrl(url: URL, { kept, tls, ...options }: UrlOptions, proxy?:
     return requestSecurely(url, {
       ...options,
       createConnection: (_options, done) => {
-        dialThrough(proxy, url, secure, done);
+        dialTunnel(proxy, url, secure, done);
         return undefined;
       },
     });
   const { auth, path } = urlToHttpOptions(url);
   const headers = { host: url.host, ...(options.headers as OutgoingHttpHeaders) };
-  return askProxy(proxy, { ...secure, headers, auth, path: `${url.origin}${path}` });
+  return requestViaProxy(proxy, { ...secure, headers, auth, path: `${url.origin}${path}` });
 }
 
 const contexts = new WeakMap<UrlTls, SecureContext>();
@@ -170,7 +170,7 @@ function contextOf(tls: UrlTls): SecureContext {
   return known;
 }
 
-function askProxy({ credentials, host, isSecure, port }: HttpProxy, options: SecureOptions): ClientRequest {
+function requestViaProxy({ credentials, host, isSecure, port }: HttpProxy, options: SecureOptions): ClientRequest {
   const authorization = credentials && `Basic ${Buffer.from(credentials).toString('base64')}`;
   const known = authorization === undefined ? {} : { 'proxy-authorization': authorization };
   const headers = { ...(options.headers as OutgoingHttpHeaders), ...known };
@@ -178,7 +178,7 @@ function askProxy({ credentials, host, isSecure, port }: HttpProxy, options: Sec
 }
 
 /** Opens an end-to-end TLS connection through an HTTP CONNECT tunnel. */
-function dialThrough(
+function dialTunnel(
   proxy: HttpProxy,
   { hostname, port }: URL,
   { secureContext, signal }: SecureOptions,
@@ -186,16 +186,16 @@ function dialThrough(
 ): void {
   const fail = done as (error: Error) => void;
   const host = hostname.replace(/^\[|\]$/g, '');
-  const place = `${hostname}:${port === '' ? 443 : port}`;
-  const asked = askProxy(proxy, { secureContext, signal, method: 'CONNECT', path: place, headers: { host: place } });
-  asked.once('connect', ({ statusCode, statusMessage }, socket) => {
+  const target = `${hostname}:${port === '' ? 443 : port}`;
+  const connectRequest = requestViaProxy(proxy, { secureContext, signal, method: 'CONNECT', path: target, headers: { host: target } });
+  connectRequest.once('connect', ({ statusCode, statusMessage }, socket) => {
     if (statusCode === 200)
       return done(null, connectTls({ socket, secureContext, host, servername: isIP(host) ? '' : host }));
     socket.destroy();
     fail(new Error(`refused with ${statusCode} ${statusMessage}`));
   });
-  asked.on('error', fail);
-  asked.end();
+  connectRequest.on('error', fail);
+  connectRequest.end();
 }
 
 /** Sends a single HTTP request over `socket`, which is closed afterwards. */
@@ -223,7 +223,7 @@ export function dialAsServer({ host, port }: Address, own: SecureContextOptions,
 }
 
 /** Creates a pool of keep-alive HTTP connections. */
-export function keptConnections(maxSockets: number, trust?: Trust): Agent {
+export function createConnectionPool(maxSockets: number, trust?: Trust): Agent {
   const options = { keepAlive: true, maxSockets };
   return trust === undefined ? new Agent(options) : new TrustingAgent(options, trust);
 }
@@ -242,7 +242,7 @@ class TrustingAgent extends Agent {
 }
 
 /** Keep-alive connection pools for `http:` and `https:` URLs. */
-export class KeptConnections {
+export class UrlConnectionPools {
   readonly open = new Agent({ keepAlive: true });
   readonly secure = new SecureAgent({ keepAlive: true });
 }

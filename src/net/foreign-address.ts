@@ -6,7 +6,7 @@ import { isLoopback, isWildcard } from './ip.js';
  * Whether binding `ip` fails because it is not local. A test bind is needed: the interface list omits interfaces
  * without a carrier and ignores `ip_nonlocal_bind`.
  */
-export function isForeign(ip: string): Promise<boolean> {
+export function isNonLocalAddress(ip: string): Promise<boolean> {
   if (isLoopback(ip) || isWildcard(ip)) return Promise.resolve(false);
   return new Promise((resolve) => {
     const server = createServer((socket) => socket.destroy());

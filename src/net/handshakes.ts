@@ -5,14 +5,14 @@
  */
 import type { Socket } from 'node:net';
 
-const MOST = 1_000;
+const MAX_CONCURRENT_HANDSHAKES = 1_000;
 /** Time that a handshake gets before it may be evicted. It is enough for any legitimate client. */
-const TIME_ENOUGH_MS = 2_000;
+const GRACE_PERIOD_MS = 2_000;
 
-export class Handshakes {
+export class HandshakeLimiter {
   readonly #begin: (socket: Socket) => void;
-  /** Active handshakes and their start times, keyed by `nameOf`, oldest first. */
-  readonly #underWay = new Map<string, { readonly socket: Socket; readonly sinceMs: number }>();
+  /** Active handshakes and their start times, keyed by `connectionKey`, oldest first. */
+  readonly #active = new Map<string, { readonly socket: Socket; readonly sinceMs: number }>();
   readonly #waiting = new Set<Socket>();
 
   constructor(begin: (socket: Socket) => void) {
@@ -27,29 +27,29 @@ export class Handshakes {
   /** Removes a queued or active handshake. `socket` is the raw socket or its TLS wrapper. */
   remove(socket: Socket): void {
     this.#waiting.delete(socket);
-    if (this.#underWay.delete(nameOf(socket))) this.#next();
+    if (this.#active.delete(connectionKey(socket))) this.#next();
   }
 
   #next(): void {
     for (const socket of this.#waiting) {
-      if (this.#underWay.size >= MOST && !this.#cutOldest()) return;
+      if (this.#active.size >= MAX_CONCURRENT_HANDSHAKES && !this.#evictOldest()) return;
       this.#waiting.delete(socket);
       socket.setTimeout(0);
-      this.#underWay.set(nameOf(socket), { socket, sinceMs: performance.now() });
+      this.#active.set(connectionKey(socket), { socket, sinceMs: performance.now() });
       this.#begin(socket);
     }
   }
 
-  #cutOldest(): boolean {
-    const [oldest] = this.#underWay;
-    if (oldest === undefined || performance.now() - oldest[1].sinceMs < TIME_ENOUGH_MS) return false;
-    this.#underWay.delete(oldest[0]);
+  #evictOldest(): boolean {
+    const [oldest] = this.#active;
+    if (oldest === undefined || performance.now() - oldest[1].sinceMs < GRACE_PERIOD_MS) return false;
+    this.#active.delete(oldest[0]);
     oldest[1].socket.destroy();
     return true;
   }
 }
 
 /** Returns a connection key that is the same for a raw socket and its TLS wrapper, even after closing. */
-function nameOf({ remoteAddress, remotePort }: Socket): string {
+function connectionKey({ remoteAddress, remotePort }: Socket): string {
   return `${remoteAddress} ${remotePort}`;
 }

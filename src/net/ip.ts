@@ -8,7 +8,7 @@ export function isIpAddress(text: string): boolean {
 }
 
 /** Strips the `::ffff:` prefix that dual-stack sockets add to IPv4 addresses. */
-export function plainIp(ip = ''): string {
+export function unmapIpv4(ip = ''): string {
   return ip.replace(/^::ffff:/, '');
 }
 
@@ -35,14 +35,14 @@ export function loopbackOf(wildcard: string): string {
 }
 
 /** Names of the container bridges that agents create. Their addresses repeat across machines. */
-const OF_CONTAINERS = /^mesoctl\d+$/;
+const CONTAINER_BRIDGE = /^mesoctl\d+$/;
 
 /**
  * Returns the first external IPv4 address, or 127.0.0.1 if there is none. Prefers the previous address `before` if it
  * is still assigned and not loopback.
  */
 export function externalIp(before?: string, interfaces = networkInterfaces()): string {
-  const outside = Object.entries(interfaces).filter(([name]) => !OF_CONTAINERS.test(name));
+  const outside = Object.entries(interfaces).filter(([name]) => !CONTAINER_BRIDGE.test(name));
   const addresses = outside.flatMap(([, list]) => list ?? []);
   if (before !== undefined && !isLoopback(before) && addresses.some(({ address }) => address === before)) return before;
   return addresses.find((address) => address.family === 'IPv4' && !address.internal)?.address ?? '127.0.0.1';

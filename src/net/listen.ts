@@ -10,8 +10,8 @@ import {
 import { type AddressInfo, createServer, isIPv6, type Server, type Socket } from 'node:net';
 import { messageOf } from '../base/error.js';
 import type { Endpoint } from './address.js';
-import { SecureDoor, type SecurePort, type SilencePolicy } from './secure-port.js';
-import { PLAIN_REFUSAL } from './trust.js';
+import { TlsAcceptor, type SecurePort, type FirstByteTimeoutPolicy } from './secure-port.js';
+import { HTTPS_REQUIRED_MESSAGE } from './trust.js';
 
 /** Helpers for writing raw HTTP responses. */
 /** The base class for the `IncomingMessage` option of `createHttpServer`. */
@@ -23,8 +23,8 @@ export { IncomingMessage, STATUS_CODES, validateHeaderValue } from 'node:http';
  */
 export function createSocketServer(onSocket: (socket: Socket) => void, secure?: SecurePort): Server {
   if (secure === undefined) return createServer({ noDelay: true }, onSocket);
-  const door = new SecureDoor({ secure, onSocket, refusePlain: (socket) => socket.destroy() });
-  return createServer({ noDelay: true }, (socket) => door.receive(socket)).once('close', () => door.close());
+  const acceptor = new TlsAcceptor({ secure, onSocket, refusePlain: (socket) => socket.destroy() });
+  return createServer({ noDelay: true }, (socket) => acceptor.receive(socket)).once('close', () => acceptor.close());
 }
 
 /**
@@ -37,28 +37,28 @@ export function createHttpServer(
   onRequest: RequestListener,
   secure?: SecurePort,
   sort?: (socket: Socket, serve: (socket: Socket) => void) => void,
-  silence?: SilencePolicy,
+  silence?: FirstByteTimeoutPolicy,
 ): HttpServer {
   const server = createNodeHttpServer({ noDelay: true, ...options }, onRequest);
   const [readRequests] = server.listeners('connection') as ((socket: Socket) => void)[];
   const serve = (socket: Socket) => readRequests?.call(server, socket);
-  ways.set(server, serve);
+  httpHandlers.set(server, serve);
   if (secure === undefined && sort === undefined) return server;
   // The HTTP server still does the listening, so that its timeouts and limits apply. Only its connection handler is
   // replaced.
   server.removeAllListeners('connection');
   const onSocket = sort === undefined ? serve : (socket: Socket) => sort(socket, serve);
   if (secure === undefined) return server.on('connection', onSocket);
-  const door = new SecureDoor({ secure, onSocket, refusePlain, silence });
-  return server.on('connection', (socket) => door.receive(socket)).once('close', () => door.close());
+  const acceptor = new TlsAcceptor({ secure, onSocket, refusePlain, silence });
+  return server.on('connection', (socket) => acceptor.receive(socket)).once('close', () => acceptor.close());
 }
 
 /** Each server's original connection handler, which parses HTTP and bypasses TLS and protocol detection. */
-const ways = new WeakMap<HttpServer, (socket: Socket) => void>();
+const httpHandlers = new WeakMap<HttpServer, (socket: Socket) => void>();
 
 /** Serves plaintext HTTP on an externally accepted socket, using a server from `createHttpServer`. */
 export function serveSocket(server: HttpServer, socket: Socket): void {
-  ways.get(server)?.(socket);
+  httpHandlers.get(server)?.(socket);
 }
 
 /**
@@ -71,20 +71,20 @@ export function refusePlain(socket: Socket): void {
     'HTTP/1.1 400 Bad Request',
     'Connection: close',
     'Content-Type: text/plain; charset=utf-8',
-    `Content-Length: ${PLAIN_REFUSAL.length}`,
+    `Content-Length: ${HTTPS_REQUIRED_MESSAGE.length}`,
   ];
   socket.on('error', () => socket.destroy());
-  socket.end(`${head.join('\r\n')}\r\n\r\n${PLAIN_REFUSAL}`);
+  socket.end(`${head.join('\r\n')}\r\n\r\n${HTTPS_REQUIRED_MESSAGE}`);
   socket.resume();
   const timer = setTimeout(() => socket.destroy(), DRAIN_MS);
   socket.once('close', () => clearTimeout(timer));
 }
 
 /**
- * Listens on a Unix socket with mode 0600, even if its path exceeds the socket address limit (see `dialIn`). Removes a
+ * Listens on a Unix socket with mode 0600, even if its path exceeds the socket address limit (see `dialUnixSocketIn`). Removes a
  * stale socket file first. Rejects with Node's error.
  */
-export async function listenIn(server: Server, directory: string, name: string): Promise<void> {
+export async function listenOnUnixSocket(server: Server, directory: string, name: string): Promise<void> {
   const held = openSync(directory, 'r');
   const path = `/proc/self/fd/${held}/${name}`;
   try {
@@ -102,19 +102,19 @@ export async function listenIn(server: Server, directory: string, name: string):
 }
 
 /**
- * Binds the server and resolves to the bound address, or rejects with Node's error. `onTrouble` reports later accept
+ * Binds the server and resolves to the bound address, or rejects with Node's error. `onSocketError` reports later accept
  * errors, such as descriptor exhaustion; the server keeps running.
  */
 export function listen(
   server: Server,
   { ip, port, backlog }: Endpoint & { readonly backlog: number },
-  onTrouble: (detail: string) => void,
+  onSocketError: (detail: string) => void,
 ): Promise<Endpoint> {
   return new Promise((resolve, reject) => {
     server.once('error', reject);
     server.listen({ host: ip, port, backlog }, () => {
       server.removeListener('error', reject);
-      server.on('error', (error) => onTrouble(messageOf(error)));
+      server.on('error', (error) => onSocketError(messageOf(error)));
       const bound = server.address() as AddressInfo;
       resolve({ ip: bound.address, port: bound.port });
     });
@@ -122,12 +122,12 @@ export function listen(
 }
 
 /** Binds a UDP socket, with the same error handling as `listen`. */
-export function listenForDatagrams({ ip, port }: Endpoint, onTrouble: (detail: string) => void): Promise<UdpSocket> {
+export function listenForDatagrams({ ip, port }: Endpoint, onSocketError: (detail: string) => void): Promise<UdpSocket> {
   const socket = createSocket(isIPv6(ip) ? 'udp6' : 'udp4');
   return new Promise((resolve, reject) => {
     const onError = (error: Error) => socket.close(() => reject(error));
     socket.once('error', onError).bind({ address: ip, port }, () => {
-      resolve(socket.off('error', onError).on('error', (error) => onTrouble(messageOf(error))));
+      resolve(socket.off('error', onError).on('error', (error) => onSocketError(messageOf(error))));
     });
   });
 }

@@ -6,17 +6,17 @@ import type { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { isRejection } from '../base/rejection.js';
-import { fingerprintOfAuthority, isOf, nameIn, verifyNode } from '../security/certificates/verify-node.js';
+import { fingerprintOfAuthority, isIssuedByAny, unverifiedNodeName, verifyNode } from '../security/certificates/verify-node.js';
 import type { NodeIdentity, NodeName } from '../security/identity.js';
 import type { KeyRing } from './key-ring.js';
-import { serverOf } from './trust.js';
+import { serverNodeIdOf } from './trust.js';
 
 /** The key ring of the listener that accepted each socket. */
 const rings = new WeakMap<Socket, KeyRing>();
 const known = new WeakMap<Socket, { readonly identity: NodeIdentity; readonly node: NodeName | undefined }>();
 
 /** Records the key ring against which the peer is verified. The listener calls this once per connection. */
-export function notePeer(socket: Socket, keys: KeyRing): void {
+export function attachKeyRing(socket: Socket, keys: KeyRing): void {
   rings.set(socket, keys);
 }
 
@@ -25,7 +25,7 @@ export function isEncrypted(socket: Socket): boolean {
 }
 
 /** Returns the verified cluster node behind `socket`. Undefined without TLS or a valid node certificate. */
-export function peerOf(socket: Socket): NodeName | undefined {
+export function verifiedPeerOf(socket: Socket): NodeName | undefined {
   const identity = rings.get(socket)?.identity;
   if (identity === undefined) return undefined;
   const before = known.get(socket);
@@ -38,12 +38,12 @@ export function peerOf(socket: Socket): NodeName | undefined {
 }
 
 /** Returns the fingerprint of the CA that signed the verified peer's certificate. */
-export function authorityOfPeer(socket: Socket): string | undefined {
-  if (peerOf(socket) === undefined) return undefined;
+export function peerCaFingerprint(socket: Socket): string | undefined {
+  if (verifiedPeerOf(socket) === undefined) return undefined;
   const authorities = rings.get(socket)?.identity.authorities ?? [];
   // The signature only needs rechecking during a CA rotation.
   const certificate = authorities.length > 1 ? certificateOf(socket) : undefined;
-  const found = authorities.find((one) => certificate === undefined || isOf(certificate, [one]));
+  const found = authorities.find((one) => certificate === undefined || isIssuedByAny(certificate, [one]));
   return found && fingerprintOfAuthority(found);
 }
 
@@ -62,7 +62,7 @@ export function certificateOf(socket: Socket): X509Certificate | undefined {
  */
 export function isRevoked(socket: Socket, { revoked }: NodeIdentity): boolean {
   if (revoked === undefined) return false;
-  const shown = serverOf(socket) === undefined ? certificateOf(socket) : undefined;
-  const id = serverOf(socket) ?? (shown && nameIn(shown)?.id);
+  const presented = serverNodeIdOf(socket) === undefined ? certificateOf(socket) : undefined;
+  const id = serverNodeIdOf(socket) ?? (presented && unverifiedNodeName(presented)?.id);
   return id !== undefined && revoked.has(id);
 }

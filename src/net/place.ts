@@ -2,10 +2,10 @@
 import { isRejection } from '../base/rejection.js';
 import { type Address, formatAddress, parseAddress } from './address.js';
 
-export type Place = { readonly socket: string } | { readonly address: Address };
+export type SocketEndpoint = { readonly socket: string } | { readonly address: Address };
 
 /** Reads `unix:///PATH` and `tcp://HOST:PORT`. */
-export function parsePlace(text: string): Place | undefined {
+export function parseSocketEndpoint(text: string): SocketEndpoint | undefined {
   const [, socket] = /^unix:(?:\/\/)?(\/[^\0]+)$/.exec(text) ?? [];
   if (socket !== undefined) return { socket };
   const [, named] = /^(?:tcp|http):\/\/([^/\s]+:\d+)\/?$/.exec(text) ?? [];
@@ -13,11 +13,11 @@ export function parsePlace(text: string): Place | undefined {
   return address === undefined || isRejection(address) ? undefined : { address };
 }
 
-/** Like `parsePlace`, but also accepts a bare socket path, as typed on a command line. */
-export function parseWrittenPlace(text: string): Place | undefined {
-  return parsePlace(text.startsWith('/') ? `unix://${text}` : text);
+/** Like `parseSocketEndpoint`, but also accepts a bare socket path, as typed on a command line. */
+export function parseSocketEndpointOrPath(text: string): SocketEndpoint | undefined {
+  return parseSocketEndpoint(text.startsWith('/') ? `unix://${text}` : text);
 }
 
-export function describePlace(place: Place): string {
-  return 'socket' in place ? place.socket : formatAddress(place.address);
+export function formatSocketEndpoint(endpoint: SocketEndpoint): string {
+  return 'socket' in endpoint ? endpoint.socket : formatAddress(endpoint.address);
 }

@@ -18,14 +18,14 @@ export function findProxy({ hostname, protocol }: URL, environment: Environment)
   const text = own ?? all_proxy ?? ALL_PROXY ?? '';
   const host = hostname.replace(/^\[|\]$/g, '');
   const direct = (no_proxy ?? NO_PROXY ?? '').split(/[\s,]+/).filter((pattern) => pattern !== '');
-  return text === '' || direct.some((pattern) => covers(pattern, host)) ? undefined : parseProxy(text);
+  return text === '' || direct.some((pattern) => matchesNoProxy(pattern, host)) ? undefined : parseProxy(text);
 }
 
 /**
  * Whether a `no_proxy` pattern matches `host`. `example.org` and `.example.org` include subdomains, and `10.0.0.0/8`
  * matches a network.
  */
-function covers(pattern: string, host: string): boolean {
+function matchesNoProxy(pattern: string, host: string): boolean {
   if (pattern === '*') return true;
   const [network = '', bits] = pattern.split('/');
   if (isIP(host) !== 0 && isIP(network) !== 0) return isWithin(host, network, bits);
@@ -36,9 +36,9 @@ function covers(pattern: string, host: string): boolean {
 function isWithin(host: string, network: string, bits: string | undefined): boolean {
   const list = new BlockList();
   const family = isIP(network) === 6 ? 'ipv6' : 'ipv4';
-  const most = family === 'ipv6' ? 128 : 32;
-  const prefix = Number(bits ?? most);
-  if (!(prefix >= 0 && prefix <= most)) return false;
+  const maxBits = family === 'ipv6' ? 128 : 32;
+  const prefix = Number(bits ?? maxBits);
+  if (!(prefix >= 0 && prefix <= maxBits)) return false;
   list.addSubnet(network, prefix, family);
   return list.check(host, isIP(host) === 6 ? 'ipv6' : 'ipv4');
 }

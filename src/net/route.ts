@@ -8,13 +8,13 @@ import type { Address } from './address.js';
  * Returns the source address that the kernel's routing table selects for `master`. Sends no packet, so the master need
  * not be up. Rejects with NO_MASTER if the host is unknown or unroutable.
  */
-export function addressTowards(master: Address): Promise<string> {
-  return askRoutes(master).catch((error: unknown) => {
+export function sourceAddressFor(master: Address): Promise<string> {
+  return queryRoute(master).catch((error: unknown) => {
     throw new MesoError('NO_MASTER', `there is no way to ${master.host}: ${messageOf(error)}`, { cause: error });
   });
 }
 
-async function askRoutes({ host, port }: Address): Promise<string> {
+async function queryRoute({ host, port }: Address): Promise<string> {
   const { address, family } = await lookup(host);
   const socket = createSocket(family === 6 ? 'udp6' : 'udp4');
   try {

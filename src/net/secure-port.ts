@@ -7,11 +7,11 @@
  */
 import type { Socket } from 'node:net';
 import { createSecureContext, createServer, type Server, type TlsOptions } from 'node:tls';
-import { CLUSTER_NAME, isOfCluster } from '../security/certificates/names.js';
-import { Handshakes } from './handshakes.js';
+import { CLUSTER_SERVER_NAME, isClusterServerName } from '../security/certificates/names.js';
+import { HandshakeLimiter } from './handshakes.js';
 import type { KeyRing } from './key-ring.js';
-import { notePeer } from './peer.js';
-import { type Audience, differsByAudience, type OwnCertificate, serverOptions, type TlsRules } from './tls-context.js';
+import { attachKeyRing } from './peer.js';
+import { type TlsPeerKind, chainDependsOnPeerKind, type CertificateAndKey, tlsServerOptions, type TlsRules } from './tls-context.js';
 
 export interface SecurePort {
   /** This node's identity and the cluster's CAs. Undefined for a TLS server outside a secured cluster. */
@@ -20,24 +20,24 @@ export interface SecurePort {
    * Certificate for clients that do not request a cluster name through SNI, such as browsers. Defaults to the one in
    * `keys`.
    */
-  readonly shown?: OwnCertificate | undefined;
+  readonly shown?: CertificateAndKey | undefined;
   /** Subscribes to replacements of `shown`, and returns an unsubscribe function. */
-  readonly onShown?: ((listener: (next: OwnCertificate) => void) => () => void) | undefined;
+  readonly onShown?: ((listener: (next: CertificateAndKey) => void) => () => void) | undefined;
   /** Whether plaintext clients are rejected or accepted. */
   readonly plain: 'refused' | 'taken';
   readonly rules?: TlsRules | undefined;
 }
 
 /** What happens to a connection that has not sent its first byte. */
-export interface SilencePolicy {
+export interface FirstByteTimeoutPolicy {
   readonly timeoutMs: number;
   /** Returns whether the connection may stay open past the timeout. */
   readonly tryExempt: (socket: Socket) => boolean;
 }
 
-export interface DoorOptions {
+export interface TlsAcceptorOptions {
   /** If undefined, an idle connection is closed after `HANDSHAKE_MS`. */
-  readonly silence?: SilencePolicy | undefined;
+  readonly silence?: FirstByteTimeoutPolicy | undefined;
   readonly secure: SecurePort;
   /** Receives each decrypted socket, and plaintext sockets if they are allowed. */
   readonly onSocket: (socket: Socket) => void;
@@ -49,32 +49,32 @@ const FIRST_BYTE_OF_TLS = 22;
 const HANDSHAKE_MS = 10_000;
 
 /** Detects TLS on accepted sockets, performs the handshake and passes them on. */
-export class SecureDoor {
-  readonly #options: DoorOptions;
+export class TlsAcceptor {
+  readonly #options: TlsAcceptorOptions;
   /**
    * A TLS server that only performs handshakes and never listens. It is replaced when keys are renewed; handshakes in
    * progress finish on the old one.
    */
   #server: Server;
-  readonly #handshakes = new Handshakes((socket) => this.#server.emit('connection', socket));
+  readonly #handshakes = new HandshakeLimiter((socket) => this.#server.emit('connection', socket));
   /** Event handlers shared by all sockets. Per-socket closures would stay in memory as long as the connection. */
-  readonly #forget: (this: Socket) => void;
-  readonly #look: (this: Socket) => void;
+  readonly #onClose: (this: Socket) => void;
+  readonly #onReadable: (this: Socket) => void;
   readonly #onSilence: (this: Socket) => void;
   readonly #stopRenewals: readonly ((() => void) | undefined)[];
-  #shown: OwnCertificate | undefined;
+  #servedCertificate: CertificateAndKey | undefined;
 
-  constructor(options: DoorOptions) {
+  constructor(options: TlsAcceptorOptions) {
     this.#options = options;
     const { keys, onShown, shown } = options.secure;
-    this.#shown = shown;
+    this.#servedCertificate = shown;
     this.#server = this.#prepare();
-    const door = this;
-    this.#forget = function forget(this: Socket) {
-      door.#handshakes.remove(this);
+    const acceptor = this;
+    this.#onClose = function forget(this: Socket) {
+      acceptor.#handshakes.remove(this);
     };
-    this.#look = function look(this: Socket) {
-      door.#onFirstBytes(this);
+    this.#onReadable = function look(this: Socket) {
+      acceptor.#onFirstBytes(this);
     };
     this.#onSilence = function onSilence(this: Socket) {
       if (options.silence?.tryExempt(this) !== true) this.destroy();
@@ -85,14 +85,14 @@ export class SecureDoor {
     this.#stopRenewals = [
       keys?.onChange(renew),
       onShown?.((next) => {
-        this.#shown = next;
+        this.#servedCertificate = next;
         renew();
       }),
     ];
   }
 
   receive(socket: Socket): void {
-    socket.on('error', ignore).on('close', this.#forget).once('readable', this.#look);
+    socket.on('error', ignore).on('close', this.#onClose).once('readable', this.#onReadable);
     socket.setTimeout(this.#options.silence?.timeoutMs ?? HANDSHAKE_MS, this.#onSilence);
   }
 
@@ -112,10 +112,10 @@ export class SecureDoor {
     if (bytes[0] === FIRST_BYTE_OF_TLS) {
       // Do not wait for a client that half-closes during the handshake. Node's HTTPS server does the same.
       socket.allowHalfOpen = false;
-      this.#handshakes.add(socket.setTimeout(HANDSHAKE_MS, cut));
+      this.#handshakes.add(socket.setTimeout(HANDSHAKE_MS, destroySocket));
       return;
     }
-    socket.off('error', ignore).off('close', this.#forget);
+    socket.off('error', ignore).off('close', this.#onClose);
     if (secure.plain === 'taken') onSocket(socket);
     else refusePlain(socket);
   }
@@ -124,15 +124,15 @@ export class SecureDoor {
     const { keys, rules } = this.#options.secure;
     return createServer(
       {
-        ...serverOptions(this.#shown, keys?.identity, rules),
-        ...this.#byName(),
+        ...tlsServerOptions(this.#servedCertificate, keys?.identity, rules),
+        ...this.#sniOptions(),
         handshakeTimeout: HANDSHAKE_MS,
         requestCert: keys !== undefined || rules?.requiresClientCertificate === true,
         rejectUnauthorized: rules?.requiresClientCertificate === true,
       },
       (socket) => {
         this.#handshakes.remove(socket);
-        if (keys !== undefined) notePeer(socket, keys);
+        if (keys !== undefined) attachKeyRing(socket, keys);
         this.#options.onSocket(socket);
       },
     );
@@ -142,21 +142,21 @@ export class SecureDoor {
    * Returns an SNI callback only if the certificate depends on the requested name, because the callback slows every
    * connection.
    */
-  #byName(): Pick<TlsOptions, 'SNICallback'> {
+  #sniOptions(): Pick<TlsOptions, 'SNICallback'> {
     const { keys, rules } = this.#options.secure;
-    if (keys === undefined || (this.#shown === undefined && !differsByAudience(keys.identity))) return {};
-    const contextFor = (audience: Audience) =>
-      createSecureContext(serverOptions(undefined, keys.identity, rules, audience));
+    if (keys === undefined || (this.#servedCertificate === undefined && !chainDependsOnPeerKind(keys.identity))) return {};
+    const contextFor = (peerKind: TlsPeerKind) =>
+      createSecureContext(tlsServerOptions(undefined, keys.identity, rules, peerKind));
     const [nodes, clients] = [contextFor('nodes'), contextFor('clients')];
     return {
       SNICallback: (name, done) =>
-        done(null, isOfCluster(name) ? (name.toLowerCase() === CLUSTER_NAME ? nodes : clients) : undefined),
+        done(null, isClusterServerName(name) ? (name.toLowerCase() === CLUSTER_SERVER_NAME ? nodes : clients) : undefined),
     };
   }
 }
 
 function ignore(): void {}
 
-function cut(this: Socket): void {
+function destroySocket(this: Socket): void {
   this.destroy();
 }

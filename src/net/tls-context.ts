@@ -2,11 +2,11 @@
 import { constants, X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContextOptions, type SecureVersion } from 'node:tls';
 import { messageOf } from '../base/error.js';
-import { MOST_VOUCHERS, vouchersFor } from '../security/certificates/vouchers.js';
+import { MAX_CROSS_SIGNED_CHAIN, crossSignedChainFor } from '../security/certificates/vouchers.js';
 import type { NodeIdentity } from '../security/identity.js';
 
 /** A certificate and its private key, in PEM. */
-export interface OwnCertificate {
+export interface CertificateAndKey {
   /** The certificate followed by any intermediates. */
   readonly certificate: string;
   readonly key: string;
@@ -49,25 +49,25 @@ const DEFAULTS = { minVersion: 'TLSv1.2', ciphers: CIPHERS, ecdhCurve: CURVES } 
  * The kind of peer that a server presents its certificate to: cluster nodes, clients that request a cluster name, or
  * other clients.
  */
-export type Audience = 'nodes' | 'clients' | 'others';
+export type TlsPeerKind = 'nodes' | 'clients' | 'others';
 
 /**
  * Number of cross-signed CA certificates presented to each kind of peer. Other clients get one, because GnuTLS 3.7
  * looks for a trusted CA only at the end of the chain, and with two it would fail for clients that trust the newest CA.
  */
-const VOUCHERS: Readonly<Record<Audience, number>> = { nodes: 0, clients: MOST_VOUCHERS, others: 1 };
+const CROSS_SIGNED_LIMITS: Readonly<Record<TlsPeerKind, number>> = { nodes: 0, clients: MAX_CROSS_SIGNED_CHAIN, others: 1 };
 
 /** Returns TLS options for a server that presents `own`, or its cluster identity if `own` is undefined. */
-export function serverOptions(
-  own: OwnCertificate | undefined,
+export function tlsServerOptions(
+  own: CertificateAndKey | undefined,
   identity: NodeIdentity | undefined,
   rules: TlsRules = {},
-  audience: Audience = 'others',
+  peerKind: TlsPeerKind = 'others',
 ): SecureContextOptions {
   const authorities = [...(identity?.authorities ?? []), ...(rules.clientAuthorities ?? [])];
   return {
     ...DEFAULTS,
-    ...(own === undefined ? identity && identityOptions(identity, audience) : { cert: own.certificate, key: own.key }),
+    ...(own === undefined ? identity && identityOptions(identity, peerKind) : { cert: own.certificate, key: own.key }),
     ...(authorities.length > 0 && { ca: authorities }),
     ...(rules.minVersion !== undefined && { minVersion: rules.minVersion }),
     ...(rules.maxVersion !== undefined && { maxVersion: rules.maxVersion }),
@@ -79,10 +79,10 @@ export function serverOptions(
 }
 
 /** Validates the operator's certificate and TLS settings. Returns an error message, or undefined if they are usable. */
-export function whyUnusable(own: OwnCertificate | undefined, rules: TlsRules): string | undefined {
+export function validateTlsSettings(own: CertificateAndKey | undefined, rules: TlsRules): string | undefined {
   try {
     // Without `ca`, Node would parse its bundled root certificates, which costs each daemon 50 ms at its start.
-    createSecureContext({ ca: [], ...serverOptions(own, undefined, rules) });
+    createSecureContext({ ca: [], ...tlsServerOptions(own, undefined, rules) });
     return undefined;
   } catch (error) {
     return messageOf(error);
@@ -93,7 +93,7 @@ export function whyUnusable(own: OwnCertificate | undefined, rules: TlsRules): s
  * Returns TLS options for a client that presents `identity`, if any, and trusts `authorities` (by default Node's root
  * CAs).
  */
-export function clientOptions(
+export function tlsClientOptions(
   identity: NodeIdentity | undefined,
   authorities: readonly string[] | undefined,
 ): SecureContextOptions {
@@ -104,15 +104,15 @@ export function clientOptions(
   };
 }
 
-function identityOptions(identity: NodeIdentity, audience: Audience): SecureContextOptions {
+function identityOptions(identity: NodeIdentity, peerKind: TlsPeerKind): SecureContextOptions {
   const { authorities, certificate, key, ofNewest = certificate, vouchers = [] } = identity;
-  const shown = audience === 'nodes' ? certificate : ofNewest;
-  const way = vouchersFor(shown, vouchers, VOUCHERS[audience]);
-  if (way.length > 0) return { cert: joined([shown, ...way]), key };
+  const presented = peerKind === 'nodes' ? certificate : ofNewest;
+  const chain = crossSignedChainFor(presented, vouchers, CROSS_SIGNED_LIMITS[peerKind]);
+  if (chain.length > 0) return { cert: joined([presented, ...chain]), key };
   // Include the CA certificate, because a joining node knows only its digest.
-  const own = new X509Certificate(shown);
+  const own = new X509Certificate(presented);
   const issuer = authorities.find((pem) => own.checkIssued(new X509Certificate(pem)));
-  return { cert: joined(issuer === undefined ? [shown] : [shown, issuer]), key };
+  return { cert: joined(issuer === undefined ? [presented] : [presented, issuer]), key };
 }
 
 function joined(certificates: readonly string[]): string {
@@ -120,6 +120,6 @@ function joined(certificates: readonly string[]): string {
 }
 
 /** Whether the presented certificate chain depends on the kind of peer. */
-export function differsByAudience({ ofNewest, vouchers = [] }: NodeIdentity): boolean {
+export function chainDependsOnPeerKind({ ofNewest, vouchers = [] }: NodeIdentity): boolean {
   return ofNewest !== undefined || vouchers.length > 0;
 }

@@ -4,11 +4,11 @@ import { isIP, type Socket } from 'node:net';
 import { type ConnectionOptions, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls';
 import { isRejection } from '../base/rejection.js';
 import { pinOf } from '../security/certificates/certificate.js';
-import { CLUSTER_NAME, hostOfRole } from '../security/certificates/names.js';
-import { isOf, nameIn, verifyNode } from '../security/certificates/verify-node.js';
+import { CLUSTER_SERVER_NAME, hostOfRole } from '../security/certificates/names.js';
+import { isIssuedByAny, unverifiedNodeName, verifyNode } from '../security/certificates/verify-node.js';
 import type { NodeIdentity, NodeRole } from '../security/identity.js';
 import type { KeyRing } from './key-ring.js';
-import { clientOptions } from './tls-context.js';
+import { tlsClientOptions } from './tls-context.js';
 
 export interface Trust {
   /** Supplies the client certificate and the trusted CAs. */
@@ -46,12 +46,12 @@ export class UntrustedServer extends Error {
 }
 
 /** TLS connection options, and the server check to run after the handshake. */
-export interface Proof {
+export interface TlsVerification {
   readonly options: ConnectionOptions;
   readonly problemWith?: ((socket: TLSSocket) => UntrustedServer | undefined) | undefined;
 }
 
-export function proofFor(host: string, trust: Trust): Proof {
+export function tlsVerificationFor(host: string, trust: Trust): TlsVerification {
   const { keys, role } = trust;
   const secureContext = contextOf(keys?.identity, trust.authorities ?? keys?.identity.authorities);
   if (role === undefined)
@@ -60,15 +60,15 @@ export function proofFor(host: string, trust: Trust): Proof {
     // Verification happens below, so that servers and clients follow the same rules and a failure has a clear reason.
     options: {
       secureContext,
-      servername: isClient(trust) ? hostOfRole(role) : CLUSTER_NAME,
+      servername: isClient(trust) ? hostOfRole(role) : CLUSTER_SERVER_NAME,
       rejectUnauthorized: false,
     },
     problemWith: (socket) => {
       // Call this only once. A second call returns a different server certificate, or none.
-      const shown = socket.getPeerX509Certificate();
-      const id = shown && nameIn(shown)?.id;
+      const presented = socket.getPeerX509Certificate();
+      const id = presented && unverifiedNodeName(presented)?.id;
       if (id !== undefined) servers.set(socket, id);
-      return problemOf(shown, { ...trust, role });
+      return verifyServer(presented, { ...trust, role });
     },
   };
 }
@@ -81,23 +81,23 @@ function isClient({ keys, pin }: Trust): boolean {
 const servers = new WeakMap<Socket, string>();
 
 /** Returns the server's node id, if the socket was dialled with a `role`. */
-export function serverOf(socket: Socket): string | undefined {
+export function serverNodeIdOf(socket: Socket): string | undefined {
   return servers.get(socket);
 }
 
 const outdated = new WeakSet<readonly string[]>();
 
 /** Whether a server was trusted only because one of these CAs cross-signed a newer CA that is missing from the list. */
-export function isOutdated(authorities: readonly string[]): boolean {
+export function isCaListOutdated(authorities: readonly string[]): boolean {
   return outdated.has(authorities);
 }
 
-function problemOf(
-  shown: X509Certificate | undefined,
+function verifyServer(
+  presented: X509Certificate | undefined,
   trust: Trust & { readonly role: NodeRole },
 ): UntrustedServer | undefined {
   const { authorities, keys, pin, role } = trust;
-  const chain = chainOf(shown);
+  const chain = chainOf(presented);
   const last = chain.at(-1);
   // Report only a self-signed CA. Users would not recognize the fingerprint of a cross-signed certificate.
   const authority = last?.checkIssued(last) === true ? last.fingerprint256 : undefined;
@@ -106,14 +106,14 @@ function problemOf(
   const pinned = pin === undefined ? undefined : chain.find((each) => each.ca && pinOf(each) === pin);
   if (pin !== undefined && pinned === undefined)
     return new UntrustedServer('its certificate is of another authority than the token names', authority, 'token');
-  const believed = pinned === undefined ? (authorities ?? keys?.identity.authorities ?? []) : [pinned.toString()];
-  const options = { authorities: believed, nowMs: Date.now(), ...(isClient(trust) && { vouchers }) };
+  const trusted = pinned === undefined ? (authorities ?? keys?.identity.authorities ?? []) : [pinned.toString()];
+  const options = { authorities: trusted, nowMs: Date.now(), ...(isClient(trust) && { vouchers }) };
   const node = verifyNode(certificate, options);
   if (isRejection(node)) {
-    const isOfTime = !isRejection(verifyNode(certificate, { ...options, atAnyTime: true }));
-    return new UntrustedServer(node.message, authority, isOfTime ? 'clock' : undefined);
+    const isValidityError = !isRejection(verifyNode(certificate, { ...options, atAnyTime: true }));
+    return new UntrustedServer(node.message, authority, isValidityError ? 'clock' : undefined);
   }
-  if (isClient(trust) && !isOf(certificate, believed)) outdated.add(believed);
+  if (isClient(trust) && !isIssuedByAny(certificate, trusted)) outdated.add(trusted);
   if (keys?.identity.revoked?.has(node.id))
     return new UntrustedServer(`${node.role} ${node.id} was revoked`, authority);
   return node.role === role
@@ -122,38 +122,38 @@ function problemOf(
 }
 
 /** Returns the server's certificate chain, leaf first. */
-function chainOf(shown: X509Certificate | undefined): readonly X509Certificate[] {
+function chainOf(presented: X509Certificate | undefined): readonly X509Certificate[] {
   const chain: X509Certificate[] = [];
-  for (let next = shown; next !== undefined && chain.length < MAX_CHAIN; next = next.issuerCertificate)
+  for (let next = presented; next !== undefined && chain.length < MAX_CHAIN; next = next.issuerCertificate)
     chain.push(next);
   return chain;
 }
 
 const MAX_CHAIN = 8;
 
-const OF_NOBODY = {};
+const DEFAULT_CACHE_KEY = {};
 const contexts = new WeakMap<object, WeakMap<object, SecureContext>>();
 
 /** Returns a TLS context, cached per identity and CA list because parsing them takes longer than most requests. */
 function contextOf(identity: NodeIdentity | undefined, authorities: readonly string[] | undefined): SecureContext {
-  const ofIdentity = contexts.get(identity ?? OF_NOBODY) ?? new WeakMap<object, SecureContext>();
-  contexts.set(identity ?? OF_NOBODY, ofIdentity);
-  const known = ofIdentity.get(authorities ?? OF_NOBODY);
-  const context = known ?? createSecureContext(clientOptions(identity, authorities));
-  ofIdentity.set(authorities ?? OF_NOBODY, context);
+  const ofIdentity = contexts.get(identity ?? DEFAULT_CACHE_KEY) ?? new WeakMap<object, SecureContext>();
+  contexts.set(identity ?? DEFAULT_CACHE_KEY, ofIdentity);
+  const known = ofIdentity.get(authorities ?? DEFAULT_CACHE_KEY);
+  const context = known ?? createSecureContext(tlsClientOptions(identity, authorities));
+  ofIdentity.set(authorities ?? DEFAULT_CACHE_KEY, context);
   return context;
 }
 
 /** Response body for a plaintext request to a TLS-only port. */
-export const PLAIN_REFUSAL = 'This port speaks HTTPS';
+export const HTTPS_REQUIRED_MESSAGE = 'This port speaks HTTPS';
 
 /**
  * OpenSSL's errors for a plaintext response. The message is matched because Node reports only EPROTO when a write is
  * pending.
  */
-const IN_CLEAR = /:(wrong version number|packet length too long):/;
+const PLAINTEXT_RESPONSE = /:(wrong version number|packet length too long):/;
 
 /** Whether the error means that the server answered a TLS handshake in plaintext. */
 export function speaksNoTls({ code = '', message }: NodeJS.ErrnoException): boolean {
-  return (code === 'EPROTO' || code.startsWith('ERR_SSL_')) && IN_CLEAR.test(message);
+  return (code === 'EPROTO' || code.startsWith('ERR_SSL_')) && PLAINTEXT_RESPONSE.test(message);
 }

@@ -2,7 +2,7 @@
 import type { Writable } from 'node:stream';
 
 /** Writes `data` and resolves when the stream can accept more or has closed. */
-export async function writeOut(stream: Writable, data: Uint8Array | object): Promise<void> {
+export async function writeWithBackPressure(stream: Writable, data: Uint8Array | object): Promise<void> {
   if (stream.write(data)) return;
   await new Promise<void>((resolve) => {
     const settle = () => {

@@ -1,7 +1,7 @@
 /** Builds a container's launch plan from its spec, its user and the isolators' contributions. */
 import { posix } from 'node:path';
 import { MesoError } from '../base/error.js';
-import { ALL_CAPABILITIES, CAPABILITIES_IN_ROOT, capabilitySet } from './capability-sets.js';
+import { ALL_CAPABILITIES, DEFAULT_IMAGE_CAPABILITIES, capabilitySet } from './capability-sets.js';
 import type { Controller } from './cgroups/hierarchy.js';
 import { type ContainerSpec, SANDBOX_IN_ROOT } from './containerizer.js';
 import { compileDeviceRules } from './devices/device-program.js';
@@ -10,7 +10,7 @@ import { CLONE_NEWUSER, MS_BIND, MS_NODEV, MS_NOEXEC, MS_NOSUID } from './isolat
 import type { LaunchContribution } from './isolators/isolator.js';
 import type { LaunchPlan, MountStep, OuterCgroup, Rlimit, RootPlan } from './launcher/launch-plan.js';
 import { privilegesOf } from './privileges.js';
-import { outsideOf, type UserMap } from './user-map.js';
+import { toHostIds, type UserMap } from './user-map.js';
 import type { UserIds } from './users.js';
 
 export interface PlanSettings {
@@ -120,7 +120,7 @@ function inRootOf({ joins, root, workingDir }: ContainerSpec): LaunchPlan['inRoo
   if (root === undefined && joins === undefined) return undefined;
   return {
     workingDir: workingDir === undefined ? SANDBOX_IN_ROOT : posix.resolve('/', workingDir),
-    capabilities: CAPABILITIES_IN_ROOT,
+    capabilities: DEFAULT_IMAGE_CAPABILITIES,
   };
 }
 
@@ -152,7 +152,7 @@ export function buildPlan(
     cloneFlags,
     privileges: privilegesOf(
       contributions,
-      root === undefined ? ALL_CAPABILITIES : capabilitySet(CAPABILITIES_IN_ROOT),
+      root === undefined ? ALL_CAPABILITIES : capabilitySet(DEFAULT_IMAGE_CAPABILITIES),
     ),
     ...settings.joined,
     network: contributions.find(({ network }) => network !== undefined)?.network,
@@ -172,7 +172,7 @@ export function buildPlan(
     hostname: contributions.find(({ hostname }) => hostname !== undefined)?.hostname,
     maxLogSizeBytes: settings.maxLogSizeBytes,
     maxLogFiles: settings.maxLogFiles,
-    owner: settings.userMap && outsideOf(image?.user ?? user ?? { ...agent, groups: [] }, settings.userMap),
+    owner: settings.userMap && toHostIds(image?.user ?? user ?? { ...agent, groups: [] }, settings.userMap),
     userMap: (cloneFlags & CLONE_NEWUSER) === 0 ? undefined : settings.userMap,
     streams: spec.streams,
     isExpendable: spec.requests.lent?.includes('mem'),

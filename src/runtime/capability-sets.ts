@@ -15,7 +15,7 @@ const FIRST = 1000;
  * allows an escape through mounts, devices or foreign memory. This is Docker's set without MKNOD, which would need a
  * device cgroup.
  */
-export const CAPABILITIES_IN_ROOT: readonly number[] = [
+export const DEFAULT_IMAGE_CAPABILITIES: readonly number[] = [
   0, // chown
   1, // dac_override
   3, // fowner
@@ -60,6 +60,6 @@ export function describeCapabilities(set: bigint): string {
   return names.length === 0 ? 'none' : names.map(([, name]) => name).join(', ');
 }
 
-export function isWithin(set: bigint, bound: bigint): boolean {
+export function isCapabilitySubset(set: bigint, bound: bigint): boolean {
   return (set & ~bound) === 0n;
 }

@@ -12,7 +12,7 @@ import type { ContainerResources, Isolator } from './isolators/isolator.js';
 
 const EMPTY_TIMEOUT_MS = 10_000;
 
-export interface ConfinementSurroundings {
+export interface ConfinementDeps {
   readonly cgroupRoot: CgroupRoot;
   readonly isolators: readonly Isolator[];
   readonly clock: Clock;
@@ -22,7 +22,7 @@ export interface ConfinementSurroundings {
 export async function confine(
   pid: number,
   resources: ContainerResources,
-  { cgroupRoot, clock, isolators }: ConfinementSurroundings,
+  { cgroupRoot, clock, isolators }: ConfinementDeps,
 ): Promise<Confinement> {
   // With a container's name, the cgroup is destroyed as an orphan if the agent crashes.
   const containerId = randomUuid();

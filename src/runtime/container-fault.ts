@@ -2,15 +2,15 @@
 import type { Rejection } from '../base/rejection.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import { containerizerFor } from './containerizer-names.js';
-import { findConfigFault } from './docker/container-config.js';
-import { findPublishedFault } from './docker/published-ports.js';
-import { findPortFault } from './network/mapped-ports.js';
+import { validateDockerConfig } from './docker/container-config.js';
+import { validatePublishedPorts } from './docker/published-ports.js';
+import { validateNetworkPorts } from './network/mapped-ports.js';
 
 /** Returns undefined if the container is valid. `resources` are its total resources. */
-export function findContainerFault(
+export function validateContainerConfig(
   container: mesos.ContainerInfo | undefined,
   resources: readonly mesos.Resource[],
 ): Rejection | undefined {
-  if (container === undefined || containerizerFor(container) !== 'docker') return findPortFault(container, resources);
-  return findConfigFault(container) ?? findPublishedFault(container, resources);
+  if (container === undefined || containerizerFor(container) !== 'docker') return validateNetworkPorts(container, resources);
+  return validateDockerConfig(container) ?? validatePublishedPorts(container, resources);
 }

@@ -11,7 +11,7 @@ import { writeDurably } from '../base/system/durable-file.js';
 import { isContainerId } from './cgroups/root.js';
 
 /** One section of the persisted container state, such as an isolator's. */
-export interface MemoryPart<T> {
+export interface ContainerStateSection<T> {
   /** Persists the value. Call it before acquiring the resource, so that a crash cannot leak it. */
   keep(containerId: string, prepared: T): Promise<void>;
   find(containerId: string): T | undefined;
@@ -23,7 +23,7 @@ export interface MemoryPart<T> {
 
 const FILE_PATTERN = /^([0-9a-f-]{36})\.([a-z-]+)\.json$/;
 
-export class ContainerMemory {
+export class ContainerStateStore {
   readonly #parts = new Map<string, Map<string, unknown>>();
 
   /** Creates the directory if needed. Corrupt files are treated as empty, so their containers still get a `cleanup`. */
@@ -39,24 +39,24 @@ export class ContainerMemory {
   }
 
   /** Opens a section. `name` has lowercase letters and dashes. `parse` returns undefined for invalid data. */
-  part<T>(name: string, parse: (kept: unknown) => T | undefined): MemoryPart<T> {
-    const kept = this.#part(name);
+  part<T>(name: string, parse: (stored: unknown) => T | undefined): ContainerStateSection<T> {
+    const stored = this.#part(name);
     const fileOf = (containerId: string) => join(this.directory, `${containerId}.${name}.json`);
     return {
       keep: async (containerId, prepared) => {
-        kept.set(containerId, prepared);
+        stored.set(containerId, prepared);
         await writeDurably(fileOf(containerId), JSON.stringify(prepared));
       },
-      find: (containerId) => parse(kept.get(containerId)),
+      find: (containerId) => parse(stored.get(containerId)),
       all: () =>
         new Map(
-          [...kept].flatMap(([containerId, data]): [string, T][] => {
+          [...stored].flatMap(([containerId, data]): [string, T][] => {
             const parsed = parse(data);
             return parsed === undefined ? [] : [[containerId, parsed]];
           }),
         ),
       drop: async (containerId) => {
-        if (kept.delete(containerId)) await rm(fileOf(containerId), { force: true });
+        if (stored.delete(containerId)) await rm(fileOf(containerId), { force: true });
       },
     };
   }

@@ -9,10 +9,10 @@ import { dial } from '../net/dial.js';
 import type { Cgroup } from './cgroups/cgroup.js';
 import type { ContainerProcess, ContainerSpec } from './containerizer.js';
 import { deferred } from './deferred.js';
-import { InTurn } from './in-turn.js';
-import type { ContainerEnd, ContainerResources, Limitation, RunningContainer } from './isolators/isolator.js';
+import { SerialQueue } from './in-turn.js';
+import type { ContainerExitInfo, ContainerResources, Limitation, RunningContainer } from './isolators/isolator.js';
 import { PortConnection } from './network/port-connection.js';
-import { sendSignal, sendToAll } from './process/send-signal.js';
+import { sendSignal, sendSignalToAll } from './process/send-signal.js';
 import { findDescendants, findNamespacePids, findProcess, isNamespaceInit, isSameProcess } from './process-tree.js';
 
 const SIGKILL = 9;
@@ -30,19 +30,19 @@ export async function killInitProcess(pid: number, hasCgroup: boolean): Promise<
 }
 
 /** Identifies init by pid and start time, because pids are reused. */
-export interface FoundInit {
+export interface InitProcessId {
   readonly pid: number;
   readonly startTicks: number;
 }
 
 export class Container implements RunningContainer {
-  readonly #ended = deferred<ContainerEnd>();
+  readonly #ended = deferred<ContainerExitInfo>();
   /** The limitation for which an isolator killed the container. */
   limitation: Limitation | undefined;
   /** Resolves once every isolator has reported whether the container hit a limit. */
   watches: Promise<readonly (Limitation | undefined)[]> = Promise.resolve([]);
   /** Serializes resource changes, so that an older one cannot overwrite a newer one. */
-  readonly changes = new InTurn();
+  readonly changes = new SerialQueue();
 
   constructor(
     readonly process: ContainerProcess,
@@ -74,7 +74,7 @@ export class Container implements RunningContainer {
     return this.process.checkpoint.runtimeDir;
   }
 
-  get ended(): Promise<ContainerEnd> {
+  get ended(): Promise<ContainerExitInfo> {
     return this.#ended.promise;
   }
 
@@ -82,7 +82,7 @@ export class Container implements RunningContainer {
     return this.hasOwnNetwork ? new PortConnection(this.recordDir, address) : dial(address);
   }
 
-  end(facts: ContainerEnd): void {
+  end(facts: ContainerExitInfo): void {
     this.#ended.resolve(facts);
   }
 
@@ -113,7 +113,7 @@ export class Container implements RunningContainer {
     // Signal init first, before any process can exit from the signal.
     if (signalNumber === SIGTERM) sendSignal(this.initPid, signalNumber);
     const pids = this.cgroup === undefined ? (await findDescendants(this.initPid)).keys() : await this.cgroup.pids();
-    sendToAll(
+    sendSignalToAll(
       [...pids].filter((pid) => pid !== this.initPid),
       signalNumber,
     );
@@ -124,12 +124,12 @@ export class Container implements RunningContainer {
   }
 
   /** Returns the init whose namespaces the task runs in, if it is running. */
-  findInnerInit(): Promise<FoundInit | undefined> {
+  findInnerInit(): Promise<InitProcessId | undefined> {
     return this.findInit();
   }
 
   /** Returns the init process, or undefined if it has exited. */
-  async findInit(): Promise<FoundInit | undefined> {
+  async findInit(): Promise<InitProcessId | undefined> {
     const { supervisorPid, supervisorStartTicks } = this.process.checkpoint;
     const init = await findProcess(this.initPid);
     const isOurs = init?.parentPid === supervisorPid && (await isSameProcess(supervisorPid, supervisorStartTicks));

@@ -50,7 +50,7 @@ export interface StreamsSpec {
 }
 
 /** The parent of a nested container. See `ContainerSpec.within`. */
-export interface ContainerAround {
+export interface ParentContainer {
   readonly containerId: string;
   readonly size?: Pick<ContainerSpec, 'requests' | 'limits'> | undefined;
   /** With `size`: the networks shared by children that name none. Undefined or empty means the host network. */
@@ -75,7 +75,7 @@ export interface ContainerSpec {
    * task group container without a process: created with its first child, grown for later ones, removed with the last,
    * and shrunk only by `update`.
    */
-  readonly within?: ContainerAround | undefined;
+  readonly within?: ParentContainer | undefined;
   /**
    * The argv for exec (a shell command is already ["sh", "-c", value]). If the containerizer pulls the image itself,
    * only the arguments of `program` or of the image's entry point.
@@ -214,7 +214,7 @@ export interface ContainerizerEvents {
 }
 
 /** The container features available on this agent. */
-export interface ContainerAbilities {
+export interface ContainerFeatures {
   /** Names of the isolators in force, as in --isolation. */
   readonly isolation: readonly string[];
   /**
@@ -253,7 +253,7 @@ export interface Containerizer {
   /** Counts of quota project ids, one per container. Undefined without project quotas. */
   readonly projects?: ProjectCounts | undefined;
   /** Returns the features that a container with `containerInfo` would get. */
-  abilitiesFor(containerInfo: mesos.ContainerInfo | undefined): ContainerAbilities;
+  abilitiesFor(containerInfo: mesos.ContainerInfo | undefined): ContainerFeatures;
   /**
    * Starts a container. `starting` is called with the checkpoint before the task's first instruction and awaited, so
    * that a crash of the agent between the two loses nothing. Throws MesoError LAUNCH_FAILED with what was tried;

@@ -8,7 +8,7 @@ import type { LabelledCause } from '../wire/failure-cause.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import type {
   Confinement,
-  ContainerAbilities,
+  ContainerFeatures,
   ContainerCheckpoint,
   Containerizer,
   ContainerProcess,
@@ -35,7 +35,7 @@ export interface OtherContainerizer extends Containerizer {
   has(containerId: string): boolean;
 }
 
-export interface ContainerizersOptions {
+export interface ComposingContainerizerOptions {
   /** The containerizers that may launch new containers (--containerizers). */
   readonly enabled: readonly string[];
   /** The default, which handles every container that no other owns. */
@@ -43,11 +43,11 @@ export interface ContainerizersOptions {
   readonly others: Readonly<Partial<Record<ContainerizerName, OtherContainerizer>>>;
 }
 
-export class Containerizers implements Containerizer {
-  readonly #options: ContainerizersOptions;
+export class ComposingContainerizer implements Containerizer {
+  readonly #options: ComposingContainerizerOptions;
   readonly #all: ReadonlySet<Containerizer>;
 
-  constructor(options: ContainerizersOptions) {
+  constructor(options: ComposingContainerizerOptions) {
     this.#options = options;
     this.#all = new Set([options.mesos, ...Object.values(options.others)]);
   }
@@ -56,7 +56,7 @@ export class Containerizers implements Containerizer {
     return this.#options.mesos.projects;
   }
 
-  abilitiesFor(containerInfo: mesos.ContainerInfo | undefined): ContainerAbilities {
+  abilitiesFor(containerInfo: mesos.ContainerInfo | undefined): ContainerFeatures {
     return this.#named(containerizerFor(containerInfo)).abilitiesFor(containerInfo);
   }
 
@@ -65,7 +65,7 @@ export class Containerizers implements Containerizer {
     starting: (checkpoint: ContainerCheckpoint) => Promise<void>,
   ): Promise<ContainerProcess> {
     const around = spec.joins ?? spec.within?.containerId;
-    if (around !== undefined) return this.#of(around).launch(spec, starting);
+    if (around !== undefined) return this.#ownerOf(around).launch(spec, starting);
     requireContainerizer(spec.containerInfo, this.#options.enabled);
     return this.#named(containerizerFor(spec.containerInfo)).launch(spec, starting);
   }
@@ -85,11 +85,11 @@ export class Containerizers implements Containerizer {
   }
 
   signal(containerId: string, signalNumber: number): Promise<void> {
-    return this.#of(containerId).signal(containerId, signalNumber);
+    return this.#ownerOf(containerId).signal(containerId, signalNumber);
   }
 
   destroy(containerId: string): Promise<void> {
-    return this.#of(containerId).destroy(containerId);
+    return this.#ownerOf(containerId).destroy(containerId);
   }
 
   confine(pid: number, resources: Pick<ContainerSpec, 'requests' | 'limits'>): Promise<Confinement | undefined> {
@@ -97,39 +97,39 @@ export class Containerizers implements Containerizer {
   }
 
   update(containerId: string, resources: Pick<ContainerSpec, 'requests' | 'limits'>): Promise<void> {
-    return this.#of(containerId).update(containerId, resources);
+    return this.#ownerOf(containerId).update(containerId, resources);
   }
 
   updateVolumes(containerId: string, update: VolumeUpdate): Promise<VolumeFailures> {
-    return this.#of(containerId).updateVolumes(containerId, update);
+    return this.#ownerOf(containerId).updateVolumes(containerId, update);
   }
 
   resize(...change: Parameters<Containerizer['resize']>): Promise<void> {
-    return this.#of(change[0]).resize(...change);
+    return this.#ownerOf(change[0]).resize(...change);
   }
 
   attach(containerId: string): Promise<ContainerStreams> {
-    return this.#of(containerId).attach(containerId);
+    return this.#ownerOf(containerId).attach(containerId);
   }
 
   userScopeOf(containerId: string): UserScope {
-    return this.#of(containerId).userScopeOf(containerId);
+    return this.#ownerOf(containerId).userScopeOf(containerId);
   }
 
   dial(containerId: string, address: Address): Duplex {
-    return this.#of(containerId).dial(containerId, address);
+    return this.#ownerOf(containerId).dial(containerId, address);
   }
 
   usage(containerId: string): Promise<mesos.ResourceStatistics | undefined> {
-    return this.#of(containerId).usage(containerId);
+    return this.#ownerOf(containerId).usage(containerId);
   }
 
   status(containerId: string): Promise<mesos.ContainerStatus | undefined> {
-    return this.#of(containerId).status(containerId);
+    return this.#ownerOf(containerId).status(containerId);
   }
 
   async diagnose(containerId: string): Promise<LabelledCause | undefined> {
-    return await this.#of(containerId).diagnose?.(containerId);
+    return await this.#ownerOf(containerId).diagnose?.(containerId);
   }
 
   async close(): Promise<void> {
@@ -140,7 +140,7 @@ export class Containerizers implements Containerizer {
     return this.#options.others[name] ?? this.#options.mesos;
   }
 
-  #of(containerId: string): Containerizer {
+  #ownerOf(containerId: string): Containerizer {
     const { mesos, others } = this.#options;
     return Object.values(others).find((one) => one.has(containerId)) ?? mesos;
   }

@@ -1,5 +1,5 @@
 /** Runs async operations sequentially in FIFO order. A failure does not block later operations. */
-export class InTurn {
+export class SerialQueue {
   #last: Promise<unknown> = Promise.resolve();
 
   run<T>(work: () => Promise<T>): Promise<T> {

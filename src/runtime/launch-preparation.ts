@@ -10,28 +10,28 @@ import { buildPlan, userOf, variablesOf } from './build-plan.js';
 import type { Cgroup } from './cgroups/cgroup.js';
 import { isExecSession } from './cgroups/oom-groups.js';
 import type { Container } from './container.js';
-import type { MemoryPart } from './container-memory.js';
+import type { ContainerStateSection } from './container-memory.js';
 import type { ContainerSpec } from './containerizer.js';
 import { DockerLaunches, type ImageIdentity, isDockerSpec } from './docker-semantics/docker-launches.js';
-import type { CgroupPlace, LaunchContribution } from './isolators/isolator.js';
+import type { CgroupPaths, LaunchContribution } from './isolators/isolator.js';
 import type { LaunchPlan } from './launcher/launch-plan.js';
 import type { LinuxContainerizerOptions } from './linux-containerizer-options.js';
-import { prepareSystem } from './lxc/prepare-system.js';
-import type { Machine } from './machine.js';
+import { prepareLxcContainer } from './lxc/prepare-system.js';
+import type { HostRuntime } from './machine.js';
 import { isBelow } from './path-below.js';
 import { findPrivileges } from './records.js';
 import { getSupervisorPath } from './supervisor-path.js';
-import { outsideOf, SAME_IDS, type UserMap, userMapOf } from './user-map.js';
+import { toHostIds, IDENTITY_USER_MAP, type UserMap, userMapOf } from './user-map.js';
 import { type UserIds, Users } from './users.js';
-import { askedVolumes } from './volumes/asked-volumes.js';
-import { bringVolumes } from './volumes/container-volumes.js';
-import { closeVolumes, findIdsLack, openVolumes } from './volumes/ids-in-volumes.js';
+import { requestedVolumes } from './volumes/asked-volumes.js';
+import { prepareContainerVolumes } from './volumes/container-volumes.js';
+import { restrictVolumeAccess, probeIdMappedMounts, allowVolumeAccess } from './volumes/ids-in-volumes.js';
 import { LiveVolumes } from './volumes/live-volumes.js';
 
 const SANDBOX_MODE = 0o750;
 
 /** The running container that a new one joins or is nested in. Its limits and its termination apply to both. */
-interface Host {
+interface RunningParent {
   readonly cgroup: Cgroup | undefined;
   readonly init: NonNullable<LaunchPlan['join']>;
   readonly sandboxDir: string;
@@ -48,14 +48,14 @@ interface MappedUser {
 
 export class LaunchPreparation {
   readonly #options: LinuxContainerizerOptions;
-  readonly #machine: Machine;
+  readonly #machine: HostRuntime;
   readonly #running: ReadonlyMap<string, Container>;
   readonly #users: Users;
-  readonly #environments: MemoryPart<Readonly<Record<string, string>>>;
+  readonly #environments: ContainerStateSection<Readonly<Record<string, string>>>;
   readonly liveVolumes: LiveVolumes;
   readonly docker: DockerLaunches;
 
-  constructor(options: LinuxContainerizerOptions, machine: Machine, running: ReadonlyMap<string, Container>) {
+  constructor(options: LinuxContainerizerOptions, machine: HostRuntime, running: ReadonlyMap<string, Container>) {
     this.#options = options;
     this.#machine = machine;
     this.#running = running;
@@ -74,7 +74,7 @@ export class LaunchPreparation {
   /** Builds the launch plan. `signal` cancels the launch. Throws LAUNCH_FAILED. */
   async prepare(spec: ContainerSpec, signal: AbortSignal): Promise<LaunchPlan> {
     const user = await this.#findHostUser(spec);
-    const host = await this.#findHost(spec);
+    const host = await this.#findParent(spec);
     makeSandbox(spec.sandboxDir, host?.topDir);
     const settings = {
       bootId: this.#machine.bootId,
@@ -100,7 +100,7 @@ export class LaunchPreparation {
       const place = { cgroup: cgroups?.own, outerCgroup: isExecSession(spec) ? cgroups?.outer : undefined };
       return buildPlan(spec, [{ environment }], { ...settings, ...place, joined, userMap, image });
     }
-    const volumes = askedVolumes(spec);
+    const volumes = requestedVolumes(spec);
     const identity = isDockerSpec(spec) ? await this.docker.identify(spec, user) : undefined;
     const contributions: LaunchContribution[] = identity === undefined ? [] : [identity.contribution];
     const { userMap, ...ids } = await this.#mapUser(spec, user, identity);
@@ -108,7 +108,7 @@ export class LaunchPreparation {
     for (const isolator of this.#machine.isolators)
       contributions.push(await isolator.prepare(spec, cgroups, { owner, signal }));
     contributions.push(
-      await bringVolumes(spec, volumes, contributions, {
+      await prepareContainerVolumes(spec, volumes, contributions, {
         topDir: host?.topDir,
         ...ids,
         hostUser: user,
@@ -119,7 +119,7 @@ export class LaunchPreparation {
       }),
     );
     await this.liveVolumes.adopt(spec, !this.#machine.isolation.includes('namespaces/mnt'));
-    await this.#keepEnvironment(spec.containerId, contributions);
+    await this.#persistEnvironment(spec.containerId, contributions);
     const { controllers } = this.#machine;
     const plan = buildPlan(spec, contributions, {
       ...settings,
@@ -129,7 +129,7 @@ export class LaunchPreparation {
       userMap,
       image: identity && isDockerSpec(spec) ? await this.docker.record(spec, identity.user, contributions) : undefined,
     });
-    return isSystemContainer(spec.containerInfo) ? prepareSystem(plan, contributions) : plan;
+    return isSystemContainer(spec.containerInfo) ? prepareLxcContainer(plan, contributions) : plan;
   }
 
   /** Returns undefined for the agent's own user. Throws LAUNCH_FAILED. */
@@ -154,16 +154,16 @@ export class LaunchPreparation {
     const { agent } = this.#machine;
     const user = identity?.user ?? hostUser ?? { ...agent, groups: [] };
     // The mode that a volume takes from an image may let any user in.
-    if (identity !== undefined) await closeVolumes(persistentDirectories(spec), () => this.hasLinks());
+    if (identity !== undefined) await restrictVolumeAccess(persistentDirectories(spec), () => this.hasLinks());
     const userMap = identity?.userMap ?? (await this.#findUserMap(spec, user));
-    const owner = userMap === undefined ? user : outsideOf(user, userMap);
+    const owner = userMap === undefined ? user : toHostIds(user, userMap);
     // Through an idmapped mount, an ordinary host user could leave setuid programs of the real root on the disk.
     if (identity?.userMap !== undefined) return { userMap, owner, seenAs: owner, hasOtherIds: false };
     return {
       userMap,
       owner,
       seenAs: user,
-      hasOtherIds: agent.uid === 0 && userMap !== undefined && userMap !== SAME_IDS,
+      hasOtherIds: agent.uid === 0 && userMap !== undefined && userMap !== IDENTITY_USER_MAP,
     };
   }
 
@@ -173,7 +173,7 @@ export class LaunchPreparation {
     if (agent.uid !== 0) return user;
     const seenAs = user ?? { ...agent, groups: [] };
     const userMap = this.#userMapOf(seenAs);
-    return userMap === undefined ? user : outsideOf(seenAs, userMap);
+    return userMap === undefined ? user : toHostIds(seenAs, userMap);
   }
 
   /** Returns the user map, or the identity map if the persistent volumes cannot be idmapped. */
@@ -182,17 +182,17 @@ export class LaunchPreparation {
     const directories = persistentDirectories(spec);
     if (this.#machine.agent.uid !== 0 || directories.length === 0) return userMap;
     const mounts = this.#machine.isolation.includes('namespaces/mnt');
-    if (!mounts) await openVolumes(directories);
+    if (!mounts) await allowVolumeAccess(directories);
     if (userMap === undefined) return undefined;
-    if (mounts) await closeVolumes(directories, () => this.hasLinks());
+    if (mounts) await restrictVolumeAccess(directories, () => this.hasLinks());
     const { logger, supervisorPath = getSupervisorPath() } = this.#options;
-    const reason = mounts ? await findIdsLack(directories, supervisorPath) : 'they are links without namespaces/mnt';
+    const reason = mounts ? await probeIdMappedMounts(directories, supervisorPath) : 'they are links without namespaces/mnt';
     if (reason === undefined) return userMap;
     logger.warn(
       { containerId: spec.containerId, reason },
       'for its persistent volumes, root in this container has the files of root on the machine, without its privileges',
     );
-    return SAME_IDS;
+    return IDENTITY_USER_MAP;
   }
 
   /** Whether a running container lacks a mount namespace, and so may reach its volumes through symbolic links. */
@@ -213,7 +213,7 @@ export class LaunchPreparation {
   }
 
   /** Persists the isolators' environment variables for later exec processes. */
-  async #keepEnvironment(containerId: string, contributions: readonly LaunchContribution[]): Promise<void> {
+  async #persistEnvironment(containerId: string, contributions: readonly LaunchContribution[]): Promise<void> {
     const parts = contributions.filter(({ environment }) => environment !== undefined);
     if (parts.length > 0) await this.#environments.keep(containerId, variablesOf(parts));
   }
@@ -231,11 +231,11 @@ export class LaunchPreparation {
    * Throws LAUNCH_FAILED if the parent has terminated. Call it once the container exists: only from then on does the
    * parent's termination kill it.
    */
-  async confirmHost(spec: ContainerSpec): Promise<void> {
-    await this.#findHost(spec);
+  async confirmParentRunning(spec: ContainerSpec): Promise<void> {
+    await this.#findParent(spec);
   }
 
-  #findCgroups({ containerId, within }: ContainerSpec, host: Host | undefined): CgroupPlace | undefined {
+  #findCgroups({ containerId, within }: ContainerSpec, host: RunningParent | undefined): CgroupPaths | undefined {
     const { cgroupRoot } = this.#machine;
     const outer = host?.cgroup ?? (within && cgroupRoot?.container(within.containerId));
     if (outer !== undefined) return { own: `${outer.path}/${containerId}`, outer: outer.path };
@@ -243,7 +243,7 @@ export class LaunchPreparation {
   }
 
   /** Returns the running container to join or nest in, or undefined if the spec names none. */
-  async #findHost({ containerId, joins, within }: ContainerSpec): Promise<Host | undefined> {
+  async #findParent({ containerId, joins, within }: ContainerSpec): Promise<RunningParent | undefined> {
     const hostId = joins ?? (within?.size === undefined ? within?.containerId : undefined);
     if (hostId === undefined) return undefined;
     const host = this.#running.get(hostId);

@@ -7,7 +7,7 @@ import type { ContainerResources } from './isolators/isolator.js';
 
 const BYTES_PER_MB = 1024 * 1024;
 
-export interface LimitSurroundings {
+export interface LimitContext {
   /** Whether a CPU request without a limit is enforced as a hard limit. */
   readonly isCpuRequestHard: boolean;
   readonly machine: { readonly cpus: number; readonly memBytes: number };
@@ -15,7 +15,7 @@ export interface LimitSurroundings {
 
 export function limitStatistics(
   { requests, limits }: ContainerResources,
-  { isCpuRequestHard, machine }: LimitSurroundings,
+  { isCpuRequestHard, machine }: LimitContext,
 ): Partial<mesos.ResourceStatistics> {
   const memMb = limits.memMb ?? requests.memMb;
   const cpus = limits.cpus ?? (isCpuRequestHard ? requests.cpus : undefined);

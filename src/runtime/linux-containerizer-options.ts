@@ -10,14 +10,14 @@ import type { PidSettings } from './isolators/namespaces-pid.js';
 import type { Networks } from './network/network.js';
 import type { SeccompSettings } from './seccomp/profiles.js';
 import type { UserIds } from './users.js';
-import type { WatchSettings } from './watches.js';
+import type { ResourceMonitorSettings } from './watches.js';
 
 export interface LinuxContainerizerOptions
   extends SeccompSettings,
     IpcSettings,
     PidSettings,
     FixedLimitSettings,
-    WatchSettings {
+    ResourceMonitorSettings {
   /**
    * Directory of container records and exit statuses, absolute, local file system, mode 0700; made if missing.
    * Each agent needs its own; it must survive the agent, it need not survive a reboot.

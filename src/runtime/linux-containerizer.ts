@@ -20,7 +20,7 @@ import { confine } from './confinement.js';
 import { Container } from './container.js';
 import type {
   Confinement,
-  ContainerAbilities,
+  ContainerFeatures,
   ContainerCheckpoint,
   Containerizer,
   ContainerProcess,
@@ -42,21 +42,21 @@ import { launchError } from './launcher/failure.js';
 import { encodeLaunchPlan, type LaunchPlan } from './launcher/launch-plan.js';
 import type { Launch, Launcher } from './launcher/launcher.js';
 import type { StartedProcesses } from './launcher/protocol.js';
-import { innerLimitStatistics, type LimitSurroundings, limitStatistics } from './limit-statistics.js';
+import { innerLimitStatistics, type LimitContext, limitStatistics } from './limit-statistics.js';
 import type { LinuxContainerizerOptions } from './linux-containerizer-options.js';
 import { SystemContainer } from './lxc/system-container.js';
-import { type Machine, openMachine } from './machine.js';
+import { type HostRuntime, openHostRuntime } from './machine.js';
 import { hasOwnNetwork } from './network/port-connection.js';
 import { type OuterContainer, OuterContainers } from './outer-containers.js';
 import { isSameProcess } from './process-tree.js';
 import type { RecordStore } from './record-store.js';
-import { destroyOrphans, findEnded, killInit } from './recovery.js';
-import { resizeAll } from './resize.js';
+import { destroyOrphans, recoverTermination, killInit } from './recovery.js';
+import { resizeContainers } from './resize.js';
 import type { ContainerStreams } from './streams/container-streams.js';
 import { SupervisorStreams } from './streams/supervisor-streams.js';
 import { findUnsupported, hasOwnLimits } from './support.js';
 import { killedTermination, terminationOf } from './termination.js';
-import { closeWatches } from './watches.js';
+import { closeResourceMonitors } from './watches.js';
 
 /** A launch fails after the launcher has died this many times during it. */
 const MAX_LOST_LAUNCHES = 3;
@@ -92,7 +92,7 @@ export interface LinuxContainerizer extends Containerizer {
  * Call `recover` before the first launch.
  */
 export async function createLinuxContainerizer(options: LinuxContainerizerOptions): Promise<LinuxContainerizer> {
-  return new RunningContainerizer(options, await openMachine(options));
+  return new RunningContainerizer(options, await openHostRuntime(options));
 }
 
 class RunningContainerizer implements LinuxContainerizer {
@@ -105,19 +105,19 @@ class RunningContainerizer implements LinuxContainerizer {
   readonly #launcher: Launcher;
   readonly #records: RecordStore;
   readonly #preparation: LaunchPreparation;
-  readonly #limitSurroundings: LimitSurroundings;
+  readonly #limitContext: LimitContext;
   readonly #outers: OuterContainers;
 
   constructor(
     private readonly options: LinuxContainerizerOptions,
-    private readonly machine: Machine,
+    private readonly machine: HostRuntime,
   ) {
     this.#isolators = machine.isolators;
     this.#launcher = machine.launcher;
     this.#records = machine.records;
     this.#preparation = new LaunchPreparation(options, machine, this.#running);
     this.#outers = new OuterContainers(machine.isolators, machine.cgroupRoot);
-    this.#limitSurroundings = {
+    this.#limitContext = {
       isCpuRequestHard: options.enableCfs && machine.isolation.includes('cgroups/cpu'),
       machine: { cpus: cpus().length, memBytes: totalmem() },
     };
@@ -135,7 +135,7 @@ class RunningContainerizer implements LinuxContainerizer {
     return this.machine.watches.projects?.projects.counts;
   }
 
-  abilitiesFor(): ContainerAbilities {
+  abilitiesFor(): ContainerFeatures {
     return {
       isolation: this.isolation,
       userOutside: (user) => this.#preparation.userOutside(user),
@@ -155,7 +155,7 @@ class RunningContainerizer implements LinuxContainerizer {
     starting: (checkpoint: ContainerCheckpoint) => Promise<void>,
   ): Promise<ContainerProcess> {
     const { containerId } = spec;
-    this.#refuse(spec);
+    this.#validateSpec(spec);
     const launching: Launching = { cancel: new AbortController() };
     this.#launching.set(containerId, launching);
     this.#outers.enter(spec);
@@ -164,7 +164,7 @@ class RunningContainerizer implements LinuxContainerizer {
       await this.#oomGroups.enter(spec);
       if (launching.cancel.signal.aborted) throw cancelled(containerId);
       return await this.#start(spec, plan, launching, async (checkpoint) => {
-        await this.#preparation.confirmHost(spec);
+        await this.#preparation.confirmParentRunning(spec);
         await starting(checkpoint);
       });
     } catch (thrown) {
@@ -192,7 +192,7 @@ class RunningContainerizer implements LinuxContainerizer {
       ...checkpoints.map((c) => c.containerId),
     ]);
     await destroyOrphans(known, this.machine, this.options);
-    await this.#giveBackLeft();
+    await this.#releaseOrphanedResources();
     return recovered;
   }
 
@@ -265,9 +265,9 @@ class RunningContainerizer implements LinuxContainerizer {
   async resize(containerId: string, { isTrial = false, outerSize, size }: ContainerResize): Promise<void> {
     const container = this.#running.get(containerId);
     if (container === undefined) throw notRunning(containerId);
-    const outer = outerSize === undefined ? undefined : this.#outers.findAround(container);
+    const outer = outerSize === undefined ? undefined : this.#outers.findParent(container);
     const around = outer === undefined || outerSize === undefined ? [] : [{ container: outer, size: outerSize }];
-    await (outer ?? container).changes.run(() => resizeAll(this.#isolators, [{ container, size }, ...around], isTrial));
+    await (outer ?? container).changes.run(() => resizeContainers(this.#isolators, [{ container, size }, ...around], isTrial));
   }
 
   async usage(containerId: string): Promise<mesos.ResourceStatistics | undefined> {
@@ -285,7 +285,7 @@ class RunningContainerizer implements LinuxContainerizer {
     measured: Partial<mesos.ResourceStatistics>,
   ): Partial<mesos.ResourceStatistics> {
     const limitsOf = (resources: ContainerResources | undefined) =>
-      resources === undefined ? {} : limitStatistics(resources, this.#limitSurroundings);
+      resources === undefined ? {} : limitStatistics(resources, this.#limitContext);
     const own = limitsOf(container.resources);
     if (!('within' in container) || container.within === undefined) return own;
     const { containerId } = container.within;
@@ -315,17 +315,17 @@ class RunningContainerizer implements LinuxContainerizer {
   }
 
   async close(): Promise<void> {
-    await this.#settleWork();
+    await this.#drainWork();
     await this.#launcher.close();
     await this.machine.ownNetworks?.close();
-    await closeWatches(this.machine.watches);
+    await closeResourceMonitors(this.machine.watches);
     this.machine.volumeDrivers.close();
     this.#records.close();
-    await this.#settleWork();
+    await this.#drainWork();
     if (this.#running.size === 0) await this.machine.cgroupRoot?.removeWhenEmpty(this.options.clock, REMOVE_TIMEOUT_MS);
   }
 
-  async #settleWork(): Promise<void> {
+  async #drainWork(): Promise<void> {
     await Promise.race([Promise.allSettled([...this.#work]), delay(CLOSE_TIMEOUT_MS, undefined, { ref: false })]);
   }
 
@@ -340,7 +340,7 @@ class RunningContainerizer implements LinuxContainerizer {
     return this.#launching.has(containerId) || this.#running.has(containerId);
   }
 
-  #refuse(spec: ContainerSpec): void {
+  #validateSpec(spec: ContainerSpec): void {
     const { containerId, within } = spec;
     const refuse = (why: string): never => {
       throw new MesoError('LAUNCH_FAILED', why, { details: { containerId } });
@@ -370,7 +370,7 @@ class RunningContainerizer implements LinuxContainerizer {
       if (outcome.kind === 'starting') {
         const container = this.#containerOf(spec, plan, outcome.processes);
         launching.container = container;
-        return this.#letGo(launch, { plan, spec }, container, () =>
+        return this.#runProgram(launch, { plan, spec }, container, () =>
           this.#release(launch, container, launching, starting),
         );
       }
@@ -392,7 +392,7 @@ class RunningContainerizer implements LinuxContainerizer {
     return new Kind(process, ownCgroup, spec, spec.within, ownNetwork, !hasOwnLimits(spec));
   }
 
-  async #letGo(
+  async #runProgram(
     launch: Launch,
     { plan, spec }: { readonly plan: LaunchPlan; readonly spec: ContainerSpec },
     container: Container,
@@ -484,7 +484,7 @@ class RunningContainerizer implements LinuxContainerizer {
     const record = this.#records.findStatus(containerId);
     if (record === undefined) await killInit(containerId, this.machine);
     // The supervisor normally removes the cgroup before it exits.
-    const left = container.cgroup?.isThere() === true ? container.cgroup : undefined;
+    const left = container.cgroup?.exists() === true ? container.cgroup : undefined;
     if (record === undefined && left !== undefined) {
       const isEmpty = await left.empty(this.options.clock, EMPTY_TIMEOUT_MS);
       if (!isEmpty) this.options.logger.error({ containerId }, 'processes of a container cannot be killed');
@@ -521,12 +521,12 @@ class RunningContainerizer implements LinuxContainerizer {
       await this.#outers
         .takeOver(container)
         .catch((error) => this.#warn(container, 'what is around a container does not get its size', error));
-      for (const isolator of this.#isolators) await isolator.recover(this.#outers.findAround(container) ?? container);
+      for (const isolator of this.#isolators) await isolator.recover(this.#outers.findParent(container) ?? container);
       await this.#oomGroups.reconcile(container);
       this.#adopt(container, this.#launcher.watch(supervisorPid, supervisorStartTicks));
       return { state: 'running', process };
     }
-    const termination = await findEnded(checkpoint, isThisBoot, this.machine, this.options);
+    const termination = await recoverTermination(checkpoint, isThisBoot, this.machine, this.options);
     await this.#cleanUp({ containerId, within });
     this.#records.expire(containerId);
     return { state: 'ended', termination };
@@ -544,7 +544,7 @@ class RunningContainerizer implements LinuxContainerizer {
   }
 
   /** Releases the resources of containers lost in an agent or host crash. */
-  async #giveBackLeft(): Promise<void> {
+  async #releaseOrphanedResources(): Promise<void> {
     const isKnown = (id: string) => this.#hasProgram(id) || this.#outers.find(id) !== undefined;
     const left = this.machine.memory.containers().filter((containerId) => !isKnown(containerId));
     await Promise.all(left.map((containerId) => this.#cleanupIsolators(containerId)));

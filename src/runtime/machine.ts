@@ -17,16 +17,16 @@ import {
 } from './cgroups/hierarchy.js';
 import { ProtectedMemory } from './cgroups/protected-memory.js';
 import { CgroupRoot, checkCgroupsRoot } from './cgroups/root.js';
-import { ContainerMemory } from './container-memory.js';
+import { ContainerStateStore } from './container-memory.js';
 import { findAllowedDevices } from './devices/allowed-devices.js';
-import { GpuShares, parseUuids } from './devices/gpu-shares.js';
+import { GpuAllocator, parseUuids } from './devices/gpu-shares.js';
 import { requireNvidia } from './devices/nvidia.js';
 import { driverMounts } from './devices/nvidia-files.js';
 import { createIsolators } from './isolators/create-isolators.js';
 import { readFixedLimits } from './isolators/fixed-limits.js';
 import type { Isolator } from './isolators/isolator.js';
 import { DEFAULT_ISOLATION, type IsolatorName, parseIsolation } from './isolators/names.js';
-import { controllersOf, readMachineFacts, requireIsolation } from './isolators/requirements.js';
+import { controllersOf, probeIsolationSupport, requireIsolation } from './isolators/requirements.js';
 import type { Rlimit } from './launcher/launch-plan.js';
 import { Launcher } from './launcher/launcher.js';
 import type { LinuxContainerizerOptions } from './linux-containerizer-options.js';
@@ -40,23 +40,23 @@ import { SeccompProfiles } from './seccomp/profiles.js';
 import { getSupervisorPath } from './supervisor-path.js';
 import { openVolumeDrivers, type VolumeDrivers } from './volumes/drivers/volume-drivers.js';
 import { SecretFiles } from './volumes/secret-files.js';
-import { openWatches, type Watches } from './watches.js';
+import { openResourceMonitors, type ResourceMonitors } from './watches.js';
 
 const PRIVATE_MODE = 0o700;
 const OTHERS_MAY_WRITE = 0o022;
 
-export interface Machine {
+export interface HostRuntime {
   readonly isolation: readonly IsolatorName[];
   readonly isolators: readonly Isolator[];
   /** The cgroup controllers that the isolators need. */
   readonly controllers: readonly Controller[];
   readonly launcher: Launcher;
   readonly records: RecordStore;
-  readonly memory: ContainerMemory;
+  readonly memory: ContainerStateStore;
   /** undefined: the agent is not root. */
   readonly ownNetworks?: ContainerNetworks | undefined;
   readonly volumeDrivers: VolumeDrivers;
-  readonly watches: Watches;
+  readonly watches: ResourceMonitors;
   /** undefined: containers are tracked by their pid namespace. */
   readonly cgroupRoot?: CgroupRoot | undefined;
   readonly bootId: string;
@@ -66,7 +66,7 @@ export interface Machine {
 }
 
 /** Throws MesoError ISOLATION_MISSING, BAD_INPUT, SUPERVISOR_MISSING, NOT_ALLOWED or WORK_DIR_LOCKED. */
-export async function openMachine(options: LinuxContainerizerOptions): Promise<Machine> {
+export async function openHostRuntime(options: LinuxContainerizerOptions): Promise<HostRuntime> {
   const isolation = parseIsolation(options.isolation ?? DEFAULT_ISOLATION);
   if (isRejection(isolation)) throw new MesoError('BAD_INPUT', isolation.message, { suggestions: ['mesoctl doctor'] });
   checkCgroupsRoot(options.cgroupsRoot);
@@ -74,7 +74,7 @@ export async function openMachine(options: LinuxContainerizerOptions): Promise<M
   const { cgroupMount, cgroupsRoot, clock, logger } = options;
   const { disk, nvidiaGpuDevices, nvidiaRoot } = options;
   const places = { cgroupMount, cgroupsRoot, nvidiaGpuDevices, nvidiaRoot, workDir: disk?.workDir };
-  const facts = await readMachineFacts({ supervisorPath, ...places });
+  const facts = await probeIsolationSupport({ supervisorPath, ...places });
   requireIsolation(isolation, facts);
   const fixedLimits = readFixedLimits(isolation, options);
   const machineDevices = findAllowedDevices(options.allowedDevices ?? []);
@@ -104,7 +104,7 @@ export async function openMachine(options: LinuxContainerizerOptions): Promise<M
   };
   const { cgroupRoot, launcher } = await takeCgroupsRoot(cgroupsRoot, { runtimeDir, hierarchy, openRoot });
   const agent = { uid: process.geteuid?.() ?? 0, gid: process.getegid?.() ?? 0 };
-  const memory = new ContainerMemory(options.memoryDir ?? join(runtimeDir, 'memory'));
+  const memory = new ContainerStateStore(options.memoryDir ?? join(runtimeDir, 'memory'));
   const ownNetworks = agent.uid === 0 ? await openNetworks(join(runtimeDir, 'networks'), memory, options) : undefined;
   const bootId = (await readFile('/proc/sys/kernel/random/boot_id', 'utf8')).trim();
   const hasUserNamespaces = isolation.includes('namespaces/user');
@@ -113,7 +113,7 @@ export async function openMachine(options: LinuxContainerizerOptions): Promise<M
       ? { rootless: new RootlessNetworks({ memory, bootId, hasUserNamespaces }) }
       : { containers: ownNetworks, clock };
   const volumeDrivers = openVolumeDrivers(memory, options.volumeDriverDirs ?? [], logger);
-  const watches = openWatches(isolation, options, { logger, memory });
+  const watches = openResourceMonitors(isolation, options, { logger, memory });
   return {
     isolation,
     isolators: createIsolators(isolation, {
@@ -122,7 +122,7 @@ export async function openMachine(options: LinuxContainerizerOptions): Promise<M
       machineDevices,
       gpus: nvidia && {
         control: nvidia.control,
-        shares: new GpuShares(nvidia.gpus, memory.part('gpus', parseUuids)),
+        shares: new GpuAllocator(nvidia.gpus, memory.part('gpus', parseUuids)),
         driverMounts: driverMounts(options.nvidiaRoot),
       },
       maskedDirs,
@@ -159,7 +159,7 @@ async function readOwnCapabilities(): Promise<bigint> {
 
 function openNetworks(
   directory: string,
-  memory: ContainerMemory,
+  memory: ContainerStateStore,
   { logger, networks = NO_NETWORKS }: LinuxContainerizerOptions,
 ): Promise<ContainerNetworks> {
   return ContainerNetworks.open({ networks, namespaces: new NetworkNamespaces(directory), memory, logger });

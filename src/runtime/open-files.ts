@@ -5,9 +5,9 @@
 import type { Rlimit } from './launcher/launch-plan.js';
 
 /** Set by bin/run.js to what `ulimit -Sn` said. */
-const NOTE = 'MESOCTL_OPEN_FILES';
+const ORIGINAL_LIMIT_VARIABLE = 'MESOCTL_OPEN_FILES';
 /** The default of the kernel and systemd. */
-const USUAL_SOFT_LIMIT = 1024;
+const DEFAULT_SOFT_LIMIT = 1024;
 const RLIMIT_NOFILE = 7;
 
 /** The hard limit of open files in the text of /proc/self/limits. */
@@ -21,7 +21,7 @@ export function parseOpenFilesLimit(limits: string): number | undefined {
 export function openFilesOfTasks(environment: NodeJS.ProcessEnv, limits: string): Rlimit | undefined {
   const hard = parseOpenFilesLimit(limits);
   if (hard === undefined || !Number.isFinite(hard)) return undefined;
-  const noted = environment[NOTE] ?? '';
-  const soft = /^\d{1,15}$/.test(noted) ? Number(noted) : USUAL_SOFT_LIMIT;
+  const noted = environment[ORIGINAL_LIMIT_VARIABLE] ?? '';
+  const soft = /^\d{1,15}$/.test(noted) ? Number(noted) : DEFAULT_SOFT_LIMIT;
   return { resource: RLIMIT_NOFILE, soft: BigInt(Math.min(soft, hard)), hard: BigInt(hard) };
 }

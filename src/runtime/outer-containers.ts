@@ -10,9 +10,9 @@ import type { Cgroup } from './cgroups/cgroup.js';
 import type { CgroupRoot } from './cgroups/root.js';
 import type { Container } from './container.js';
 import type { ContainerSpec } from './containerizer.js';
-import { InTurn } from './in-turn.js';
+import { SerialQueue } from './in-turn.js';
 import type { ContainerResources, IsolatedContainer, Isolator } from './isolators/isolator.js';
-import { sandboxAround } from './sandbox/paths.js';
+import { parentSandboxDir } from './sandbox/paths.js';
 
 type Inner = Pick<ContainerSpec, 'containerId' | 'within'>;
 type Entering = Inner & Pick<ContainerSpec, 'sandboxDir'>;
@@ -23,7 +23,7 @@ export class OuterContainer implements IsolatedContainer {
   /** Whether the cgroup may have been set up with a size other than the current one. */
   #isResized = false;
   /** Serializes resizes, so that an older one cannot overwrite a newer one. */
-  readonly changes = new InTurn();
+  readonly changes = new SerialQueue();
 
   constructor(
     readonly containerId: string,
@@ -60,7 +60,7 @@ export class OuterContainer implements IsolatedContainer {
   }
 
   /** Marks the cgroup's actual size as unknown, so that `fit` rewrites it. */
-  doubt(): void {
+  invalidateSize(): void {
     this.#isResized = true;
   }
 
@@ -104,7 +104,7 @@ export class OuterContainers {
   }
 
   /** Returns the enclosing task group container, if any. */
-  findAround({ within }: Inner): OuterContainer | undefined {
+  findParent({ within }: Inner): OuterContainer | undefined {
     return within?.size === undefined ? undefined : this.#known.get(within.containerId);
   }
 
@@ -113,7 +113,7 @@ export class OuterContainers {
     if (within?.size === undefined) return;
     const { containerId: id, size } = within;
     const outer =
-      this.#known.get(id) ?? new OuterContainer(id, this.cgroupRoot?.container(id), size, sandboxAround(sandboxDir));
+      this.#known.get(id) ?? new OuterContainer(id, this.cgroupRoot?.container(id), size, parentSandboxDir(sandboxDir));
     outer.expect(size);
     outer.add(containerId);
     this.#known.set(id, outer);
@@ -121,7 +121,7 @@ export class OuterContainers {
 
   /** Records that a child exists, so its parent's cgroup can now be read and resized. */
   async adopt(container: Container): Promise<void> {
-    const outer = this.findAround(container);
+    const outer = this.findParent(container);
     outer?.add(container.containerId, container);
     await outer?.fit(this.isolators);
   }
@@ -129,7 +129,7 @@ export class OuterContainers {
   /** Registers a recovered child. The previous agent may have exited before resizing the parent. */
   async takeOver(container: Container): Promise<void> {
     this.enter(container);
-    this.findAround(container)?.doubt();
+    this.findParent(container)?.invalidateSize();
     await this.adopt(container);
   }
 
@@ -140,7 +140,7 @@ export class OuterContainers {
 
   /** Removes a terminated or failed child. Returns the parent if it is now empty. */
   leave(inner: Inner): OuterContainer | undefined {
-    const outer = this.findAround(inner);
+    const outer = this.findParent(inner);
     if (outer === undefined || !outer.delete(inner.containerId)) return undefined;
     this.#known.delete(outer.containerId);
     return outer;

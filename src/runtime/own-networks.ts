@@ -12,7 +12,7 @@ export function ownNetworks(container: mesos.ContainerInfo | undefined): readonl
 }
 
 /** Whether the container uses the host's network. `container` must be valid. */
-export function hasMachineNetwork(container: mesos.ContainerInfo | undefined): boolean {
+export function usesHostNetwork(container: mesos.ContainerInfo | undefined): boolean {
   if (container === undefined || !bringsOwnImage(container)) return namedNetworks(container).length === 0;
   return findNetwork(container) === 'host';
 }

@@ -3,7 +3,7 @@ import type { LaunchContribution } from './isolators/isolator.js';
 import type { Privileges } from './launcher/launch-plan.js';
 
 /** Returns undefined if nothing is restricted. `usualBound` is the bounding set if no isolator specifies one. */
-export function privilegesOf(contributions: readonly LaunchContribution[], usualBound: bigint): Privileges | undefined {
+export function privilegesOf(contributions: readonly LaunchContribution[], defaultBounding: bigint): Privileges | undefined {
   const parts = contributions.flatMap(({ privileges }) => privileges ?? []);
   if (parts.length === 0) return undefined;
   const capabilities = parts.find((part) => part.capabilities !== undefined)?.capabilities;
@@ -11,6 +11,6 @@ export function privilegesOf(contributions: readonly LaunchContribution[], usual
   return {
     capabilities,
     noNewPrivileges: parts.some(({ noNewPrivileges }) => noNewPrivileges === true),
-    systemCalls: filter?.(capabilities?.bounding ?? usualBound),
+    systemCalls: filter?.(capabilities?.bounding ?? defaultBounding),
   };
 }

@@ -10,7 +10,7 @@ import { pageBytes } from '../base/system/page-size.js';
 /** USER_HZ, which every Linux architecture that Node runs on fixes at 100. */
 const TICKS_PER_SEC = 100;
 /** Processes to read per event-loop tick, which takes about 1 ms. */
-const READ_AT_ONCE = 64;
+const READ_BATCH_SIZE = 64;
 /** Set by supervisor/init.c. */
 const INIT_NAME = 'mesoctl-init';
 
@@ -75,12 +75,12 @@ export async function findNamespacePids(pid: number): Promise<readonly number[]>
  * while processes exit (proc(5)).
  */
 export async function findDescendants(rootPid: number): Promise<ReadonlyMap<number, ProcessStat>> {
-  return descendantsOf(rootPid, await lookAtAll());
+  return descendantsOf(rootPid, await sharedScan());
 }
 
 /** Returns the processes of the tasks below these inits. An init counts only if the task has replaced it. */
 export async function findTaskProcesses(initPids: readonly number[]): Promise<readonly ProcessStat[]> {
-  const all = await lookAtAll();
+  const all = await sharedScan();
   const names = await Promise.all(initPids.map((pid) => findText(`/proc/${pid}/comm`)));
   const replaced = initPids.filter((_, index) => names[index]?.trim() !== INIT_NAME);
   return [
@@ -89,37 +89,37 @@ export async function findTaskProcesses(initPids: readonly number[]): Promise<re
   ];
 }
 
-type Look = Promise<ReadonlyMap<number, ProcessStat>>;
-let lastLook: Promise<unknown> = Promise.resolve();
-let nextLook: Look | undefined;
+type ProcessScan = Promise<ReadonlyMap<number, ProcessStat>>;
+let lastScan: Promise<unknown> = Promise.resolve();
+let nextScan: ProcessScan | undefined;
 
 /**
  * Scans all processes. Callers share a scan only if it has not started, because a signal must reach every process that
  * existed when it was sent.
  */
-function lookAtAll(): Look {
-  if (nextLook !== undefined) return nextLook;
-  const look = lastLook.then(() => {
-    nextLook = undefined;
+function sharedScan(): ProcessScan {
+  if (nextScan !== undefined) return nextScan;
+  const scan = lastScan.then(() => {
+    nextScan = undefined;
     return scanProcesses();
   });
-  lastLook = look.catch(() => undefined);
-  nextLook = look;
-  return look;
+  lastScan = scan.catch(() => undefined);
+  nextScan = scan;
+  return scan;
 }
 
 /** Yields all pids in batches, returning to the event loop between batches. */
-export async function* processesInTurns(): AsyncGenerator<readonly number[]> {
+export async function* pidBatches(): AsyncGenerator<readonly number[]> {
   const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name)).map(Number);
-  for (let at = 0; at < pids.length; at += READ_AT_ONCE) {
+  for (let at = 0; at < pids.length; at += READ_BATCH_SIZE) {
     if (at > 0) await nextTurn();
-    yield pids.slice(at, at + READ_AT_ONCE);
+    yield pids.slice(at, at + READ_BATCH_SIZE);
   }
 }
 
 async function scanProcesses(): Promise<ReadonlyMap<number, ProcessStat>> {
   const found = new Map<number, ProcessStat>();
-  for await (const pids of processesInTurns())
+  for await (const pids of pidBatches())
     for (const pid of pids) {
       const stat = findStat(pid);
       if (stat !== undefined) found.set(pid, stat);

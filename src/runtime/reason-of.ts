@@ -17,7 +17,7 @@ const REASON_OF_ERRNO: Readonly<Record<string, string>> = {
 };
 
 /** Describes a system error without its system call and path. */
-export function reasonOf(error: unknown): string {
+export function describeSystemError(error: unknown): string {
   const { code } = error as NodeJS.ErrnoException;
   const known = code === undefined ? undefined : REASON_OF_ERRNO[code];
   const said = /^[A-Z]+: ([^,]+), /.exec(messageOf(error))?.[1];

@@ -12,10 +12,10 @@ import { withoutSurvivedKills } from './cgroups/oom-groups.js';
 import { isContainerId } from './cgroups/root.js';
 import { type ContainerRecord, type ContainerStatusRecord, findContainerRecord, findStatusRecord } from './records.js';
 
-const KEPT_MS = 10_000;
+const RETENTION_MS = 10_000;
 const SWEEP_INTERVAL_MS = 2000;
 /** Records to remove per event-loop tick, which takes well under 1 ms. */
-const SWEPT_AT_ONCE = 4;
+const SWEEP_BATCH_SIZE = 4;
 /** What a supervisor leaves in a record (supervisor/record.c). */
 const RECORD_FILES = ['container', 'status'];
 
@@ -53,7 +53,7 @@ export class RecordStore {
 
   /** Schedules the record's removal after its termination was reported. */
   expire(containerId: string): void {
-    this.#expired.push({ containerId, atMs: this.clock.now().monotonicMs + KEPT_MS });
+    this.#expired.push({ containerId, atMs: this.clock.now().monotonicMs + RETENTION_MS });
   }
 
   async remove(containerId: string): Promise<void> {
@@ -72,7 +72,7 @@ export class RecordStore {
       // One that cannot be removed now is left to the next agent.
       if (next !== undefined && !tryRemove(this.path(next.containerId)))
         await this.remove(next.containerId).catch(() => undefined);
-      if (swept % SWEPT_AT_ONCE === 0) await nextTurn();
+      if (swept % SWEEP_BATCH_SIZE === 0) await nextTurn();
     }
   }
 }

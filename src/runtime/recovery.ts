@@ -5,35 +5,35 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { messageOf } from '../base/error.js';
 import { Cgroup } from './cgroups/cgroup.js';
-import { findNeighbours } from './cgroups/neighbours.js';
+import { findForeignContainers } from './cgroups/neighbours.js';
 import { findMemoryRecord } from './cgroups/read-memory.js';
 import { type CgroupRoot, isContainerId } from './cgroups/root.js';
 import { killInitProcess } from './container.js';
 import type { ContainerCheckpoint, ContainerTermination } from './containerizer.js';
 import type { LinuxContainerizerOptions } from './linux-containerizer-options.js';
-import type { Machine } from './machine.js';
+import type { HostRuntime } from './machine.js';
 import { isSameProcess } from './process-tree.js';
 import { killedTermination, terminationOf, unknownTermination } from './termination.js';
 
 const EMPTY_TIMEOUT_MS = 10_000;
 
-type Surroundings = Pick<LinuxContainerizerOptions, 'clock' | 'logger'>;
+type RecoveryDeps = Pick<LinuxContainerizerOptions, 'clock' | 'logger'>;
 
 /** Returns the termination of a container whose supervisor has exited, after killing any remaining processes. */
-export async function findEnded(
+export async function recoverTermination(
   checkpoint: ContainerCheckpoint,
   isThisBoot: boolean,
-  machine: Machine,
-  surroundings: Surroundings,
+  machine: HostRuntime,
+  deps: RecoveryDeps,
 ): Promise<ContainerTermination> {
   const { containerId } = checkpoint;
   const record = machine.records.findStatus(containerId);
   const hadRecord = machine.records.findContainer(containerId) !== undefined;
   const cgroup = checkpoint.cgroup === undefined ? undefined : new Cgroup(checkpoint.cgroup);
   if (isThisBoot) await killInit(containerId, machine);
-  await cgroup?.empty(surroundings.clock, EMPTY_TIMEOUT_MS);
+  await cgroup?.empty(deps.clock, EMPTY_TIMEOUT_MS);
   const memory = cgroup === undefined ? undefined : await findMemoryRecord(cgroup);
-  await removeCgroup(cgroup, containerId, surroundings);
+  await removeCgroup(cgroup, containerId, deps);
   if (record !== undefined) return terminationOf(containerId, record);
   return isThisBoot && hadRecord ? killedTermination(containerId, memory) : unknownTermination(containerId);
 }
@@ -42,7 +42,7 @@ export async function findEnded(
  * Kills an init that outlived its supervisor: either briefly, or because an image's pid 1 changed its user and lost
  * PDEATHSIG.
  */
-export async function killInit(containerId: string, machine: Machine): Promise<void> {
+export async function killInit(containerId: string, machine: HostRuntime): Promise<void> {
   const record = machine.records.findContainer(containerId);
   if (record === undefined || record.bootId !== machine.bootId) return;
   if (await isSameProcess(record.initPid, record.initStartTicks)) {
@@ -54,7 +54,7 @@ export async function killInit(containerId: string, machine: Machine): Promise<v
   }
 }
 
-async function removeCgroup(cgroup: Cgroup | undefined, containerId: string, { logger }: Surroundings): Promise<void> {
+async function removeCgroup(cgroup: Cgroup | undefined, containerId: string, { logger }: RecoveryDeps): Promise<void> {
   await cgroup?.remove().catch((error) => {
     logger.warn({ containerId, reason: messageOf(error) }, 'cannot remove a cgroup');
   });
@@ -63,41 +63,41 @@ async function removeCgroup(cgroup: Cgroup | undefined, containerId: string, { l
 /** Destroys and cleans up this agent's containers that are not in `known`, and those that no agent owns. */
 export async function destroyOrphans(
   known: ReadonlySet<string>,
-  machine: Machine,
-  surroundings: Surroundings,
+  machine: HostRuntime,
+  deps: RecoveryDeps,
 ): Promise<void> {
   const ours = new Set([...known, ...(await machine.records.containers())]);
   const { cgroupRoot } = machine;
-  const neighbours = cgroupRoot === undefined ? new Set<string>() : await findNeighbours(cgroupRoot, ours);
-  if (neighbours.size > 0)
-    surroundings.logger.warn(
-      { containers: [...neighbours] },
+  const foreignIds = cgroupRoot === undefined ? new Set<string>() : await findForeignContainers(cgroupRoot, ours);
+  if (foreignIds.size > 0)
+    deps.logger.warn(
+      { containers: [...foreignIds] },
       'tasks of another agent run on this machine; they are left alone: start it again, or delete its work directory',
     );
-  const left = cgroupRoot === undefined ? new Map<string, Cgroup>() : await findLeft(cgroupRoot, known, neighbours);
+  const left = cgroupRoot === undefined ? new Map<string, Cgroup>() : await findOrphanedCgroups(cgroupRoot, known, foreignIds);
   const orphans = [...new Set([...ours, ...left.keys()])].filter((containerId) => !known.has(containerId));
   await Promise.all(
     orphans.map(async (containerId) => {
       // Do not log a container that terminated cleanly and left only its record.
       if (left.has(containerId) || machine.records.findStatus(containerId) === undefined)
-        surroundings.logger.info({ containerId }, 'destroying a container that no checkpoint knows');
-      await destroyOrphan(containerId, left.get(containerId), machine, surroundings);
+        deps.logger.info({ containerId }, 'destroying a container that no checkpoint knows');
+      await destroyOrphan(containerId, left.get(containerId), machine, deps);
     }),
   );
 }
 
 /** Returns orphaned cgroups. A task group's cgroup is not orphaned while any child has an owner. */
-async function findLeft(
+async function findOrphanedCgroups(
   root: CgroupRoot,
   known: ReadonlySet<string>,
-  neighbours: ReadonlySet<string>,
+  foreignIds: ReadonlySet<string>,
 ): Promise<ReadonlyMap<string, Cgroup>> {
   const left = new Map<string, Cgroup>();
   for (const containerId of await root.containers()) {
-    if (known.has(containerId) || neighbours.has(containerId)) continue;
+    if (known.has(containerId) || foreignIds.has(containerId)) continue;
     const cgroup = root.container(containerId);
     const inside = (await cgroup.children()).filter(isContainerId);
-    if (inside.some((id) => neighbours.has(id))) continue;
+    if (inside.some((id) => foreignIds.has(id))) continue;
     if (!inside.some((id) => known.has(id))) left.set(containerId, cgroup);
     else for (const id of inside) if (!known.has(id)) left.set(id, cgroup.child(id));
   }
@@ -107,20 +107,20 @@ async function findLeft(
 async function destroyOrphan(
   containerId: string,
   left: Cgroup | undefined,
-  machine: Machine,
-  surroundings: Surroundings,
+  machine: HostRuntime,
+  deps: RecoveryDeps,
 ): Promise<void> {
   const record = machine.records.findContainer(containerId);
   const cgroup = record?.cgroup === undefined ? left : new Cgroup(record.cgroup);
   await killInit(containerId, machine);
-  const isEmpty = (await cgroup?.empty(surroundings.clock, EMPTY_TIMEOUT_MS)) ?? true;
-  if (!isEmpty) surroundings.logger.error({ containerId }, 'processes of an orphan cannot be killed');
+  const isEmpty = (await cgroup?.empty(deps.clock, EMPTY_TIMEOUT_MS)) ?? true;
+  if (!isEmpty) deps.logger.error({ containerId }, 'processes of an orphan cannot be killed');
   // Wait for the supervisor to write its status and exit before removing the record.
   if (record !== undefined && record.bootId === machine.bootId)
     await Promise.race([
       machine.launcher.watch(record.supervisorPid, record.supervisorStartTicks),
       delay(EMPTY_TIMEOUT_MS, undefined, { ref: false }),
     ]);
-  await removeCgroup(cgroup, containerId, surroundings);
+  await removeCgroup(cgroup, containerId, deps);
   await machine.records.remove(containerId);
 }

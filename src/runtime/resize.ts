@@ -11,13 +11,13 @@ interface Resized {
   readonly size: ContainerResources;
 }
 
-/** `resized` lists the innermost container first. `isTrial` requests a dry run. */
-export async function resizeAll(
+/** `resized` lists the innermost container first. `isDryRun` requests a dry run. */
+export async function resizeContainers(
   isolators: readonly Isolator[],
   resized: readonly Resized[],
-  isTrial = false,
+  isDryRun = false,
 ): Promise<void> {
-  if (isTrial) {
+  if (isDryRun) {
     for (const { container, size } of resized)
       for (const isolator of isolators) await isolator.shrink(container, size, true);
     return;

@@ -46,7 +46,7 @@ export function openRuntimeDir(workDir: string, options: RuntimeDirOptions = {})
   const path = join(workDir, LINK);
   try {
     mkdirSync(workDir, { recursive: true });
-    if (options.isNew === true) leaveToOthers(path, workDir);
+    if (options.isNew === true) dropCopiedRecords(path, workDir);
     const found = lstatSync(path, { throwIfNoEntry: false });
     if (found?.isSymbolicLink() === true) return reopen(path);
     if (found === undefined) {
@@ -72,7 +72,7 @@ export function removeRuntimeDir(workDir: string): void {
  * Drops the records, or the link to them, from a copied work directory. Otherwise this agent would kill the original
  * agent's tasks as orphans. A moved work directory keeps its records.
  */
-function leaveToOthers(path: string, workDir: string): void {
+function dropCopiedRecords(path: string, workDir: string): void {
   const found = lstatSync(path, { throwIfNoEntry: false });
   if (found === undefined) return;
   const isLink = found.isSymbolicLink();
@@ -101,7 +101,7 @@ function isOther(origin: string, workDir: string): boolean {
  * Returns a clearer error if the lock failed because the work directory is a copy of a running agent's. Returns other
  * errors unchanged.
  */
-export function explainCopy(error: unknown, workDir: string): unknown {
+export function explainCopiedWorkDir(error: unknown, workDir: string): unknown {
   const path = join(workDir, LINK);
   if (!(error instanceof MesoError) || error.code !== 'WORK_DIR_LOCKED') return error;
   if (lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() !== true) return error;
@@ -148,16 +148,16 @@ function makeVolatile(workDir: string, roots: readonly string[]): string | undef
   if (process.geteuid?.() !== 0) return undefined;
   const name = nameOf(workDir);
   for (const root of roots) {
-    if ((freeInMemory(root) ?? 0) < MIN_FREE_BYTES) continue;
+    if ((tmpfsFreeBytes(root) ?? 0) < MIN_FREE_BYTES) continue;
     const parent = join(root, PARENT);
     const target = join(parent, name);
-    if (isOwn(parent, PARENT_MODE) && isOwn(target, PRIVATE_MODE)) return target;
+    if (ensureOwnedDirectory(parent, PARENT_MODE) && ensureOwnedDirectory(target, PRIVATE_MODE)) return target;
   }
   return undefined;
 }
 
 /** Returns the free bytes of a tmpfs, or undefined if the directory is inaccessible or not on one. */
-export function freeInMemory(directory: string): number | undefined {
+export function tmpfsFreeBytes(directory: string): number | undefined {
   try {
     const { type, bavail, bsize } = statfsSync(directory);
     return type === TMPFS_MAGIC ? bavail * bsize : undefined;
@@ -170,7 +170,7 @@ export function freeInMemory(directory: string): number | undefined {
  * Creates the directory if needed, and returns whether it is a real directory that only this user can write. /dev/shm
  * is world-writable.
  */
-export function isOwn(path: string, mode: number): boolean {
+export function ensureOwnedDirectory(path: string, mode: number): boolean {
   try {
     mkdirSync(path, { mode });
   } catch {

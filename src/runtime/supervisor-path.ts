@@ -16,7 +16,7 @@ export function getSupervisorPath(): string {
   } catch (cause) {
     if (!existsSync(path))
       throw new MesoError('SUPERVISOR_MISSING', `there is no supervisor for ${process.arch}: ${path} is missing`, {
-        suggestions: waysToSupervisor(),
+        suggestions: supervisorInstallHints(),
       });
     const remedy = isSea()
       ? 'set MESOCTL_PROGRAM_DIR to a directory where programs may run'
@@ -29,7 +29,7 @@ export function getSupervisorPath(): string {
 }
 
 /** Suggests how to obtain the supervisor: compile it in a checkout, or reinstall a release. */
-export function waysToSupervisor(): readonly string[] {
+export function supervisorInstallHints(): readonly string[] {
   return existsSync(join(ROOT, 'src/runtime/supervisor/supervisor.c'))
     ? ['apt-get install gcc libc6-dev', 'npm run build']
     : ['install mesoctl again: releases run agents on x64 and arm64, a checkout on others'];

@@ -8,13 +8,13 @@ import { validateCheck, validateHealthCheck } from '../wire/validation/checks.js
 import type { ContainerSpec } from './containerizer.js';
 import { type ContainerizerName, containerizerFor } from './containerizer-names.js';
 import type { IsolatorName } from './isolators/names.js';
-import { lackingForSystem, unsupportedBySystem } from './lxc/support.js';
+import { findLxcIsolationConflict, findUnsupportedLxcField } from './lxc/support.js';
 
 /** The isolator that images require. It implies namespaces/mnt. */
 const IMAGE_ISOLATOR: IsolatorName = 'namespaces/pid';
 
 /** The fields that require an isolator. A task must not run with a finite limit that cannot be enforced. */
-const NEEDS: readonly (readonly [field: string, isolator: IsolatorName, isAsked: (spec: ContainerSpec) => boolean])[] =
+const REQUIRED_ISOLATORS: readonly (readonly [field: string, isolator: IsolatorName, isAsked: (spec: ContainerSpec) => boolean])[] =
   [
     ['container.mesos.image', IMAGE_ISOLATOR, ({ containerInfo }) => containerInfo?.mesos?.image !== undefined],
     ['container.rlimit_info', 'posix/rlimits', ({ containerInfo }) => containerInfo?.rlimit_info !== undefined],
@@ -40,24 +40,24 @@ const NEEDS: readonly (readonly [field: string, isolator: IsolatorName, isAsked:
       'namespaces/mnt',
       ({ volumes = [], within }) => [...volumes, ...(within?.volumes ?? [])].some(({ readOnly }) => readOnly),
     ],
-    ['container.linux_info.capability_info', 'linux/capabilities', (spec) => asksOfLinux(spec, 'capability_info')],
+    ['container.linux_info.capability_info', 'linux/capabilities', (spec) => hasLinuxField(spec, 'capability_info')],
     [
       'container.linux_info.effective_capabilities',
       'linux/capabilities',
-      (spec) => asksOfLinux(spec, 'effective_capabilities'),
+      (spec) => hasLinuxField(spec, 'effective_capabilities'),
     ],
     [
       'container.linux_info.bounding_capabilities',
       'linux/capabilities',
-      (spec) => asksOfLinux(spec, 'bounding_capabilities'),
+      (spec) => hasLinuxField(spec, 'bounding_capabilities'),
     ],
     [
       'container.linux_info.ipc_mode PRIVATE',
       'namespaces/ipc',
       ({ containerInfo }) => containerInfo?.linux_info?.ipc_mode === 'PRIVATE',
     ],
-    ['container.linux_info.shm_size', 'namespaces/ipc', (spec) => asksOfLinux(spec, 'shm_size')],
-    ['container.linux_info.seccomp', 'linux/seccomp', isProfileAsked],
+    ['container.linux_info.shm_size', 'namespaces/ipc', (spec) => hasLinuxField(spec, 'shm_size')],
+    ['container.linux_info.seccomp', 'linux/seccomp', requestsSeccompProfile],
     [
       'resources.gpus',
       'gpu/nvidia',
@@ -72,12 +72,12 @@ export function findUnsupported(spec: ContainerSpec, isolation: readonly Isolato
   const { containerInfo, within } = spec;
   const owner = containerizerFor(containerInfo);
   if (owner === 'docker') return 'container.docker';
-  const need = NEEDS.find(([, isolator, isAsked]) => !isolation.includes(isolator) && isAsked(spec));
+  const need = REQUIRED_ISOLATORS.find(([, isolator, isRequested]) => !isolation.includes(isolator) && isRequested(spec));
   // A running container's cgroup cannot delegate controllers to nested containers.
   const isConfined = within !== undefined && within.size === undefined;
   return (
     unsupportedContainer(containerInfo) ??
-    (owner === 'lxc' ? lackingForSystem(isolation) : undefined) ??
+    (owner === 'lxc' ? findLxcIsolationConflict(isolation) : undefined) ??
     (within === undefined ? undefined : sharedWithAgent(containerInfo)) ??
     (isConfined && hasOwnLimits(spec) ? 'container.linux_info.share_cgroups: false' : undefined) ??
     (need === undefined ? undefined : `${need[0]} (needs --isolation with ${need[1]})`)
@@ -88,12 +88,12 @@ function hasNamedNetwork({ containerInfo, within }: ContainerSpec): boolean {
   return namedNetworks(containerInfo).length > 0 || (within?.networkInfos ?? []).length > 0;
 }
 
-function asksOfLinux({ containerInfo }: ContainerSpec, field: keyof mesos.LinuxInfo): boolean {
+function hasLinuxField({ containerInfo }: ContainerSpec, field: keyof mesos.LinuxInfo): boolean {
   return containerInfo?.linux_info?.[field] !== undefined;
 }
 
 /** Whether a seccomp profile is requested. `unconfined` needs no isolator. */
-function isProfileAsked({ containerInfo }: ContainerSpec): boolean {
+function requestsSeccompProfile({ containerInfo }: ContainerSpec): boolean {
   const seccomp = containerInfo?.linux_info?.seccomp;
   return seccomp !== undefined && (seccomp.unconfined !== true || seccomp.profile_name !== undefined);
 }
@@ -114,7 +114,7 @@ export function findUnsupportedImage(
   containerInfo: mesos.ContainerInfo | undefined,
   isolation: readonly string[],
 ): string | undefined {
-  if (containerizerFor(containerInfo) === 'lxc') return lackingForSystem(isolation);
+  if (containerizerFor(containerInfo) === 'lxc') return findLxcIsolationConflict(isolation);
   if (containerInfo?.mesos?.image !== undefined && !isolation.includes(IMAGE_ISOLATOR))
     return `container.mesos.image (needs --isolation with ${IMAGE_ISOLATOR})`;
   const isLacking = hasImageVolume(containerInfo) && !isolation.includes('namespaces/mnt');
@@ -182,7 +182,7 @@ export function unsupportedByExecutor(
   const field =
     unsupportedCommand(executor.command) ??
     unsupportedContainer(executor.container) ??
-    (isBuiltIn ? unsupportedFrame(executor) : undefined) ??
+    (isBuiltIn ? unsupportedByDefaultExecutor(executor) : undefined) ??
     unsupportedResources(executor.resources ?? []);
   if (field !== undefined) return `executor.${field}`;
   if (isBuiltIn && task.container?.type === 'DOCKER') return 'container.type DOCKER in a task group';
@@ -195,7 +195,7 @@ export function unsupportedByExecutor(
 }
 
 /** The default executor has no process, so GPUs, images and volumes belong on its tasks. */
-function unsupportedFrame({ container, resources }: mesos.ExecutorInfo): string | undefined {
+function unsupportedByDefaultExecutor({ container, resources }: mesos.ExecutorInfo): string | undefined {
   if (hasGpus(resources)) return 'resources.gpus of a group: give them to its tasks';
   return first([
     ['container.mesos.image', container?.mesos?.image],
@@ -214,7 +214,7 @@ function isUnknown<T>(check: T | undefined, validate: (check: T) => unknown): bo
  * Returns the first unsupported field of an exec session, which inherits the task's container and may only add a
  * terminal.
  */
-export function unsupportedBySession(
+export function findUnsupportedExecField(
   command: mesos.CommandInfo,
   container: mesos.ContainerInfo | undefined,
 ): string | undefined {
@@ -277,7 +277,7 @@ function unsupportedDocker(container: mesos.ContainerInfo, owner: ContainerizerN
     case 'docker':
       return unsupportedByEngine(container);
     case 'lxc':
-      return unsupportedBySystem(container);
+      return findUnsupportedLxcField(container);
     case 'mesos':
       return undefined;
   }

@@ -2,7 +2,7 @@
 import { isRejection, type Rejection } from '../base/rejection.js';
 import { upgradeResource } from '../offers/resources/validation.js';
 import type * as mesos from '../wire/gen/mesos.js';
-import { findContainerFault } from './container-fault.js';
+import { validateContainerConfig } from './container-fault.js';
 import { validateRunOptions } from './docker-semantics/run-options.js';
 import { effectiveTask } from './effective-task.js';
 import { hasProgram, unsupportedByAll, unsupportedByExecutor } from './support.js';
@@ -10,7 +10,7 @@ import { taskVolumeUses } from './volumes/task-volume-uses.js';
 import { volumeUsesOf } from './volumes/volume.js';
 
 /** The tasks of one launch command from the master, and their executor. */
-export interface TaskOrder {
+export interface TaskLaunchCommand {
   readonly executor?: mesos.ExecutorInfo | undefined;
   readonly tasks?: readonly mesos.TaskInfo[] | undefined;
   readonly group: boolean;
@@ -18,7 +18,7 @@ export interface TaskOrder {
 }
 
 /** Returns why no agent can launch `requested`, which is one of the order's tasks, or undefined. */
-export function findAgentRefusal(order: TaskOrder, requested: mesos.TaskInfo): string | undefined {
+export function findTaskRejection(order: TaskLaunchCommand, requested: mesos.TaskInfo): string | undefined {
   const { executor, task } = effectiveTask(requested, order.executor);
   if (order.group && executor === undefined) return 'a task group needs an executor';
   const field = executor === undefined ? unsupportedByAll(task) : unsupportedByExecutor(executor, task, order.group);
@@ -31,9 +31,9 @@ export function findAgentRefusal(order: TaskOrder, requested: mesos.TaskInfo): s
   if (isRejection(added)) return added.message;
   const ofTask =
     executor?.command === undefined
-      ? (findContainerFault(task.container, task.resources ?? []) ?? validateRunOptions(task))
+      ? (validateContainerConfig(task.container, task.resources ?? []) ?? validateRunOptions(task))
       : undefined;
-  const fault = ofTask ?? executorFault({ ...order, executor });
+  const fault = ofTask ?? validateExecutorContainer({ ...order, executor });
   if (fault !== undefined) return fault.message;
   if (command === undefined) return 'the task has no command';
   return hasProgram(command, container) ? undefined : 'command.value is missing';
@@ -42,9 +42,9 @@ export function findAgentRefusal(order: TaskOrder, requested: mesos.TaskInfo): s
 /**
  * Validates a new executor's container. Its shared network is created with the first tasks, which may supply the ports.
  */
-function executorFault({ executor, launch_executor, tasks = [] }: TaskOrder): Rejection | undefined {
+function validateExecutorContainer({ executor, launch_executor, tasks = [] }: TaskLaunchCommand): Rejection | undefined {
   if (executor === undefined || !launch_executor) return undefined;
-  return findContainerFault(
+  return validateContainerConfig(
     executor.container,
     [executor, ...tasks].flatMap(({ resources }) => resources ?? []),
   );

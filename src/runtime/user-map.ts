@@ -27,10 +27,10 @@ const ALL_IDS = 0xffff_ffff;
 /** The number of ranges of `IDS` above `SHIFT` that host users get. It is prime, so that uids with a round offset do not collide. */
 const SUBORDINATE_RANGES = 32_749;
 /** The kernel reads at most one page of an id map. */
-const MOST_BYTES = 4000;
+const MAX_MAP_BYTES = 4000;
 
 /** The identity map: root keeps its host id but not its host capabilities. */
-export const SAME_IDS: UserMap = {
+export const IDENTITY_USER_MAP: UserMap = {
   uidMap: `0 0 ${ALL_IDS}`,
   gidMap: `0 0 ${ALL_IDS}`,
   denySetgroups: false,
@@ -43,7 +43,7 @@ export function userMapOf(user: UserIds, agent: Owner, firstId = DEFAULT_FIRST_I
   const gidMap = mapAround(groups, firstId);
   return {
     uidMap: mapAround([user.uid], firstId),
-    gidMap: gidMap.length > MOST_BYTES ? SAME_IDS.gidMap : gidMap,
+    gidMap: gidMap.length > MAX_MAP_BYTES ? IDENTITY_USER_MAP.gidMap : gidMap,
     denySetgroups: false,
   };
 }
@@ -85,17 +85,17 @@ interface Range {
 }
 
 function mapAround(ids: readonly number[], firstId: number): string {
-  const kept = [...new Set(ids)].filter((id) => id !== 0).sort((one, other) => one - other);
-  const nobodys = { start: firstId, end: firstId + IDS };
-  const taken = kept.find((id) => id >= nobodys.start && id < nobodys.end);
+  const preserved = [...new Set(ids)].filter((id) => id !== 0).sort((one, other) => one - other);
+  const unusedRange = { start: firstId, end: firstId + IDS };
+  const taken = preserved.find((id) => id >= unusedRange.start && id < unusedRange.end);
   if (taken !== undefined)
     throw new MesoError(
       'LAUNCH_FAILED',
       `there can be no user namespace: the id ${taken} is one of those that --user-namespace-first-id takes for nobody's`,
     );
-  const own = kept.map((id) => ({ start: id, end: id + 1 }));
+  const own = preserved.map((id) => ({ start: id, end: id + 1 }));
   // The map must be one-to-one, so exclude host ids that are already used.
-  const usedOutside = [...own, nobodys].map(({ end, start }) => ({ start: start - SHIFT, end: end - SHIFT }));
+  const usedOutside = [...own, unusedRange].map(({ end, start }) => ({ start: start - SHIFT, end: end - SHIFT }));
   return [
     ...without({ start: 0, end: IDS }, own).map((range) => lineOf(range, firstId)),
     ...own.map((range) => lineOf(range, 0)),
@@ -118,12 +118,12 @@ function without(range: Range, holes: readonly Range[]): readonly Range[] {
 }
 
 /** Translates a container user's ids to host ids. */
-export function outsideOf(user: UserIds, { gidMap, uidMap }: Pick<UserMap, 'gidMap' | 'uidMap'>): UserIds {
-  const groupOutside = (gid: number) => idOutside(gid, gidMap);
-  return { uid: idOutside(user.uid, uidMap), gid: groupOutside(user.gid), groups: user.groups.map(groupOutside) };
+export function toHostIds(user: UserIds, { gidMap, uidMap }: Pick<UserMap, 'gidMap' | 'uidMap'>): UserIds {
+  const groupOutside = (gid: number) => toHostId(gid, gidMap);
+  return { uid: toHostId(user.uid, uidMap), gid: groupOutside(user.gid), groups: user.groups.map(groupOutside) };
 }
 
-function idOutside(id: number, map: string): number {
+function toHostId(id: number, map: string): number {
   for (const line of map.trim().split('\n')) {
     const [inside = 0, outside = 0, count = 0] = line.trim().split(/\s+/).map(Number);
     if (id >= inside && id < inside + count) return outside + id - inside;

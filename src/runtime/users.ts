@@ -15,28 +15,28 @@ export interface UserIds {
   readonly groups: readonly number[];
 }
 
-const KEPT_MS = 5000;
-const MAX_KEPT = 1024;
+const CACHE_TTL_MS = 5000;
+const MAX_CACHED = 1024;
 const LOOKUP_TIMEOUT_MS = 5000;
 const MAX_ID = 0xffff_fffe;
 
 export class Users {
-  readonly #kept = new Map<string, { readonly ids: UserIds; readonly untilMs: number }>();
+  readonly #cache = new Map<string, { readonly ids: UserIds; readonly untilMs: number }>();
 
   constructor(private readonly clock: Clock) {}
 
   /** `user`: a name or a number. Throws LAUNCH_FAILED when there is no such user. */
   async resolve(user: string): Promise<UserIds> {
     const nowMs = this.clock.now().monotonicMs;
-    const kept = this.#kept.get(user);
-    if (kept !== undefined && kept.untilMs > nowMs) return kept.ids;
+    const cached = this.#cache.get(user);
+    if (cached !== undefined && cached.untilMs > nowMs) return cached.ids;
     const ids = (await findLocally(user)) ?? (await findByServices(user)) ?? findByNumber(user);
     if (ids === undefined)
       throw new MesoError('LAUNCH_FAILED', `the user "${user}" does not exist on this machine`, {
         details: { user, isUnknownUser: true },
       });
-    if (this.#kept.size >= MAX_KEPT) this.#kept.clear();
-    this.#kept.set(user, { ids, untilMs: nowMs + KEPT_MS });
+    if (this.#cache.size >= MAX_CACHED) this.#cache.clear();
+    this.#cache.set(user, { ids, untilMs: nowMs + CACHE_TTL_MS });
     return ids;
   }
 }

@@ -7,21 +7,21 @@ import type { ContainerResources, RunningContainer } from './isolators/isolator.
 
 type Member = Pick<RunningContainer, 'containerId' | 'cgroup' | 'within'>;
 
-interface Top {
+interface TopLevelContainer {
   readonly sandboxDir: string;
   /** The allocated resources, if known. */
   readonly resources: ContainerResources | undefined;
 }
 
 /** A top-level container and its running members. */
-export interface WatchedGroup extends Top {
+export interface WatchedGroup extends TopLevelContainer {
   readonly containerId: string;
   readonly members: readonly Member[];
 }
 
 export class WatchedContainers<Excess> {
   /** Top-level containers by id. */
-  readonly #tops = new Map<string, Top>();
+  readonly #tops = new Map<string, TopLevelContainer>();
   readonly #running = new Map<string, { readonly member: Member; readonly tell: (excess: Excess) => void }>();
 
   /** `begin` starts polling. It is called on every `enter`, so it must be idempotent. */
@@ -32,7 +32,7 @@ export class WatchedContainers<Excess> {
   }
 
   /** Registers a top-level container. Idempotent. */
-  enter(containerId: string, top: Top): void {
+  enter(containerId: string, top: TopLevelContainer): void {
     if (!this.#tops.has(containerId)) this.#tops.set(containerId, top);
     this.begin();
   }
@@ -46,7 +46,7 @@ export class WatchedContainers<Excess> {
     this.#tops.delete(containerId);
   }
 
-  find(containerId: string): Top | undefined {
+  find(containerId: string): TopLevelContainer | undefined {
     return this.#tops.get(containerId);
   }
 

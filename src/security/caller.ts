@@ -4,11 +4,11 @@
  */
 
 /** Account access levels. Each includes the previous one, except `framework`, which is separate. */
-export const LEVELS = ['view', 'operate', 'admin', 'framework'] as const;
-export type Level = (typeof LEVELS)[number];
+export const ACCESS_LEVELS = ['view', 'operate', 'admin', 'framework'] as const;
+export type AccessLevel = (typeof ACCESS_LEVELS)[number];
 
 /** How a caller was authenticated. */
-export type Proof =
+export type AuthenticationMethod =
   /** An anonymous caller. */
   | 'none'
   /** An access token of an account. */
@@ -32,11 +32,11 @@ export interface ExecutorClaims {
 }
 
 export interface Caller {
-  readonly proof: Proof;
+  readonly proof: AuthenticationMethod;
   /** Undefined for anonymous callers, and for executors, which have `claims` instead. */
   readonly principal?: string | undefined;
   /** Undefined if the caller has no account; then only --acls apply. */
-  readonly level?: Level | undefined;
+  readonly level?: AccessLevel | undefined;
   /** The roles and (in `runAs`) task users that the account is restricted to. Undefined means unrestricted. */
   readonly roles?: readonly string[] | undefined;
   readonly runAs?: readonly string[] | undefined;
@@ -49,16 +49,16 @@ export interface Caller {
   readonly expiresAtMs?: number | undefined;
 }
 
-export const NOBODY: Caller = { proof: 'none' };
+export const ANONYMOUS_CALLER: Caller = { proof: 'none' };
 
 /** The principal that owns the framework of apps and jobs, and its reservations and volumes. */
 export const SERVICES_PRINCIPAL = 'mesoctl-services';
 
 /** Identity of the services subprocess, for which its master issues tickets. It owns the store namespace `services`. */
-export const SERVICES: Caller = { proof: 'ticket', principal: SERVICES_PRINCIPAL, level: 'operate' };
+export const SERVICES_CALLER: Caller = { proof: 'ticket', principal: SERVICES_PRINCIPAL, level: 'operate' };
 
 /** Returns whether the caller is the services process. Only its master signs such a ticket; no account or credential can have its name. */
-export function isServices({ principal, proof }: Caller): boolean {
+export function isServicesCaller({ principal, proof }: Caller): boolean {
   return proof === 'ticket' && principal === SERVICES_PRINCIPAL;
 }
 

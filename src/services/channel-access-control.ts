@@ -3,14 +3,14 @@ import { reject } from '../base/rejection.js';
 import { systemClock } from '../base/system/clock.js';
 import type { AccessRequest, AccessSettings, AccessUpdate } from '../client/services-access-channel.js';
 import { Auditor } from '../http/audit/auditor.js';
-import { type Proven, Unproven } from '../http/authenticator.js';
-import { NOBODY } from '../security/caller.js';
+import { type AuthenticationOutcome, AuthenticationFailure } from '../http/authenticator.js';
+import { ANONYMOUS_CALLER } from '../security/caller.js';
 import type { Approver } from '../security/rules/approver.js';
 import { createApprover } from '../security/rules/create-approver.js';
 import type { AccessControl, RequestCredentials } from './http/access-control.js';
 
 const TIMEOUT_MS = 5_000;
-const NO_ANSWER = new Unproven(reject('unavailable', 'Cannot authenticate the request: the master does not respond'), {
+const NO_ANSWER = new AuthenticationFailure(reject('unavailable', 'Cannot authenticate the request: the master does not respond'), {
   'Retry-After': '1',
 });
 
@@ -20,7 +20,7 @@ export class ChannelAccessControl implements AccessControl {
   readonly #hasAccounts: boolean;
   readonly #send: (request: AccessRequest) => void;
   /** Holds at most one entry for each open HTTP request or stream. */
-  readonly #pending = new Map<number, (proven: Proven) => void>();
+  readonly #pending = new Map<number, (proven: AuthenticationOutcome) => void>();
   #lastNumber = 0;
   #accountsListener: (() => void) | undefined;
 
@@ -32,12 +32,12 @@ export class ChannelAccessControl implements AccessControl {
     this.#send = send;
   }
 
-  authenticate({ authorization, remoteIp }: RequestCredentials): Proven | Promise<Proven> {
+  authenticate({ authorization, remoteIp }: RequestCredentials): AuthenticationOutcome | Promise<AuthenticationOutcome> {
     // A master of an open cluster that demands credentials does not start this process.
-    if (!this.#hasAccounts) return NOBODY;
+    if (!this.#hasAccounts) return ANONYMOUS_CALLER;
     const number = ++this.#lastNumber;
     return new Promise((resolve) => {
-      const finish = (proven: Proven) => {
+      const finish = (proven: AuthenticationOutcome) => {
         clearTimeout(timer);
         this.#pending.delete(number);
         resolve(proven);
@@ -59,7 +59,7 @@ export class ChannelAccessControl implements AccessControl {
     }
     const { number, result } = update;
     const proven =
-      'caller' in result ? result.caller : new Unproven(reject(result.code, result.message), result.headers);
+      'caller' in result ? result.caller : new AuthenticationFailure(reject(result.code, result.message), result.headers);
     this.#pending.get(number)?.(proven);
   }
 }

@@ -9,18 +9,18 @@ import type { Access } from '../client/access.js';
 import type { Store } from '../client/store.js';
 import { type Address, formatAddress } from '../net/address.js';
 import { Leadership } from './shell/leadership.js';
-import { runTerm, type TermOptions } from './shell/scheduling-term.js';
-import type { Services } from './shell/services.js';
+import { runSchedulingTerm, type TermOptions } from './shell/scheduling-term.js';
+import type { ActiveScheduler } from './shell/services.js';
 
 /** A running HTTP server. */
-export interface Door {
+export interface ServicesListener {
   readonly port: number;
   close(): Promise<void>;
 }
 
-interface WhoSchedules {
+interface SchedulerLocator {
   /** Returns this process's scheduler, or undefined on a standby. */
-  readonly services: () => Services | undefined;
+  readonly services: () => ActiveScheduler | undefined;
   /** Returns the active scheduler's address if this process is a standby. */
   readonly holder: () => Address | undefined;
 }
@@ -29,9 +29,9 @@ export interface ServicesParts {
   readonly store: Store;
   readonly createCore: TermOptions['createCore'];
   /** Starts the HTTP server. Rejects with PORT_IN_USE if the port is taken. */
-  readonly openDoor: (door: WhoSchedules & { readonly port: number }) => Promise<Door>;
+  readonly openDoor: (listener: SchedulerLocator & { readonly port: number }) => Promise<ServicesListener>;
   /** Starts the DNS server; `address` is that of the HTTP server. Undefined if DNS is disabled. */
-  readonly openDns?: ((dns: WhoSchedules & { readonly address: Address }) => Promise<Pick<Door, 'close'>>) | undefined;
+  readonly openDns?: ((dns: SchedulerLocator & { readonly address: Address }) => Promise<Pick<ServicesListener, 'close'>>) | undefined;
 }
 
 export interface ServicesOptions extends ServicesParts {
@@ -67,13 +67,13 @@ export async function startServices(options: ServicesOptions): Promise<ServicesH
   const { access, createCore, delayMs, holder, hostname, isSecure, logger, masters, store, user } = options;
   const stopping = new AbortController();
   const { signal } = stopping;
-  let services: Services | undefined;
+  let services: ActiveScheduler | undefined;
   let leadership: Leadership | undefined;
-  const who: WhoSchedules = { services: () => services, holder: () => leadership?.holder };
-  const door = await openDoor(options, who);
-  const address = { host: hostname, port: door.port };
-  const dns = await options.openDns?.({ ...who, address }).catch(async (error: unknown) => {
-    await door.close();
+  const locator: SchedulerLocator = { services: () => services, holder: () => leadership?.holder };
+  const listener = await openListener(options, locator);
+  const address = { host: hostname, port: listener.port };
+  const dns = await options.openDns?.({ ...locator, address }).catch(async (error: unknown) => {
+    await listener.close();
     throw error;
   });
   const url = `${isSecure ? 'https' : 'http'}://${formatAddress(address)}`;
@@ -87,16 +87,16 @@ export async function startServices(options: ServicesOptions): Promise<ServicesH
     logger,
     signal,
     lead: (lease) =>
-      runTerm(term, lease, (next) => {
+      runSchedulingTerm(term, lease, (next) => {
         services = next;
       }),
   });
   logger.info({ url }, 'services are ready');
-  const ended = leadership.run().finally(() => Promise.all([dns?.close(), door.close()]));
+  const ended = leadership.run().finally(() => Promise.all([dns?.close(), listener.close()]));
   // Avoid an unhandled rejection if the caller never awaits `ended`.
   ended.catch(() => undefined);
   return {
-    port: door.port,
+    port: listener.port,
     url,
     ended,
     stop: () => {
@@ -107,16 +107,16 @@ export async function startServices(options: ServicesOptions): Promise<ServicesH
 }
 
 /** Starts the HTTP server. If the default port is in use, falls back to a free port so that startup is not blocked. */
-async function openDoor(
+async function openListener(
   { isPortWanted, logger, openDoor: open, port }: ServicesOptions,
-  of: WhoSchedules,
-): Promise<Door> {
+  of: SchedulerLocator,
+): Promise<ServicesListener> {
   try {
     return await open({ ...of, port });
   } catch (error) {
     if (isPortWanted || !(error instanceof MesoError) || error.code !== 'PORT_IN_USE') throw error;
-    const door = await open({ ...of, port: 0 });
-    logger.warn({ wanted: port, port: door.port }, 'the port of services is taken: they have another one');
-    return door;
+    const listener = await open({ ...of, port: 0 });
+    logger.warn({ wanted: port, port: listener.port }, 'the port of services is taken: they have another one');
+    return listener;
   }
 }

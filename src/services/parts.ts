@@ -10,13 +10,13 @@ import { ServicesCore } from './core/services-core.js';
 import { type DnsOptions, startDns } from './dns/start-dns.js';
 import type { AccessControl } from './http/access-control.js';
 import { startHttp } from './http/server.js';
-import { Jobs } from './jobs/jobs.js';
+import { JobScheduler } from './jobs/jobs.js';
 import { nextDue } from './jobs/schedule/next-due.js';
 import type { ServicesParts } from './main.js';
 import { matchInSlices } from './placement/match-offers.js';
-import { giveServicePorts } from './placement/service-ports.js';
+import { assignServicePorts } from './placement/service-ports.js';
 
-export interface PartsOptions {
+export interface ServicesPartsOptions {
   readonly masters: readonly Address[];
   /** Credentials and CAs for calls to the masters. Undefined in an unsecured cluster. */
   readonly access: Access | undefined;
@@ -41,7 +41,7 @@ export interface PartsOptions {
 /** The share of the store that definitions of deleted apps may take, so that a deletion frees space in a small store too. */
 const ARCHIVE_SHARE = 1 / 64;
 
-export function createParts(options: PartsOptions): ServicesParts {
+export function createParts(options: ServicesPartsOptions): ServicesParts {
   const { access, dns, hostname, ip, logger, masters, ownNames, secure, user } = options;
   const keys = secure?.keys;
   return {
@@ -52,16 +52,16 @@ export function createParts(options: PartsOptions): ServicesParts {
         random,
         uuid: randomUuid,
         match: matchInSlices,
-        giveServicePorts,
+        giveServicePorts: assignServicePorts,
         archiveBytes: () => storeBytes() * ARCHIVE_SHARE,
         launchTimeoutMs: options.launchTimeoutMs,
-        jobs: new Jobs({ random, nextDue }),
+        jobs: new JobScheduler({ random, nextDue }),
       });
       return { core, view: core.view, jobs: core.jobs };
     },
-    openDoor: (door) =>
+    openDoor: (listener) =>
       startHttp({
-        ...door,
+        ...listener,
         ip,
         hostname,
         names: ownNames,
@@ -73,6 +73,6 @@ export function createParts(options: PartsOptions): ServicesParts {
         accessControl: options.accessControl,
         logger,
       }),
-    openDns: dns && ((who) => startDns({ ...who, ...dns, ip, masters, access, logger })),
+    openDns: dns && ((locator) => startDns({ ...locator, ...dns, ip, masters, access, logger })),
   };
 }

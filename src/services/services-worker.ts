@@ -6,11 +6,11 @@ import { assert } from '../base/assert.js';
 import { MesoError, messageOf } from '../base/error.js';
 import type { Logger, LogLevel } from '../base/system/logger.js';
 import type { Access } from '../client/access.js';
-import { RenewedAccess, type Shown } from '../client/renewed-access.js';
-import type { FromServices, ServicesSettings, ToServices } from '../client/services-channel.js';
+import { AutoRenewingAccess, type ExpiringAuthorization } from '../client/renewed-access.js';
+import type { MessageFromServices, ServicesSettings, MessageToServices } from '../client/services-channel.js';
 import { KeyRing } from '../net/key-ring.js';
 import type { SecurePort } from '../net/secure-port.js';
-import type { OwnCertificate } from '../net/tls-context.js';
+import type { CertificateAndKey } from '../net/tls-context.js';
 import { ChannelAccessControl } from './channel-access-control.js';
 import { type ServicesHandle, startServices } from './main.js';
 import { createParts } from './parts.js';
@@ -18,8 +18,8 @@ import { createParts } from './parts.js';
 const RANK: Readonly<Record<LogLevel, number>> = { debug: 0, info: 1, warn: 2, error: 3, silent: 4 };
 
 /** Pending ticket requests by request number. */
-const tickets = new Map<number, (ticket: Shown | { readonly error: string }) => void>();
-const shownListeners = new Set<(next: OwnCertificate) => void>();
+const tickets = new Map<number, (ticket: ExpiringAuthorization | { readonly error: string }) => void>();
+const certificateListeners = new Set<(next: CertificateAndKey) => void>();
 let lastTicket = 0;
 let ring: KeyRing | undefined;
 let accessControl: ChannelAccessControl | undefined;
@@ -29,17 +29,17 @@ assert(process.send !== undefined, 'a master starts this process');
 process.title = 'mesoctl-services';
 process.once('disconnect', () => process.exit(0));
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => void stop());
-process.on('message', (message: ToServices) => take(message));
-tell({ kind: 'ready' });
+process.on('message', (message: MessageToServices) => handleMessage(message));
+sendToMaster({ kind: 'ready' });
 
-function take(message: ToServices): void {
+function handleMessage(message: MessageToServices): void {
   switch (message.kind) {
     case 'start':
       starting = start(message.settings);
       starting.then(({ ended }) => ended).then(() => process.exit(0), fail);
       return;
     case 'ping':
-      tell({ kind: 'pong' });
+      sendToMaster({ kind: 'pong' });
       return;
     case 'ticket':
       tickets.get(message.number)?.(message.ticket);
@@ -53,7 +53,7 @@ function take(message: ToServices): void {
       ring?.replace(message.identity);
       return;
     case 'shown':
-      for (const listener of shownListeners) listener(message.certificate);
+      for (const listener of certificateListeners) listener(message.certificate);
       return;
     case 'stop':
       void stop();
@@ -67,10 +67,10 @@ async function start(settings: ServicesSettings): Promise<ServicesHandle> {
   const access = isSecured ? accessByMaster(ring) : undefined;
   const secure: SecurePort | undefined = tls && { ...tls, keys: ring, onShown };
   const dns = dnsPort === undefined ? undefined : { port: dnsPort, waitsForPort: true };
-  const surroundings = { ...settings, masters: [master], access, dns, secure, isSecure: secure !== undefined, logger };
-  accessControl = new ChannelAccessControl(settings.accessControl, tell);
-  const services = await startServices({ ...surroundings, ...createParts({ ...surroundings, accessControl }) });
-  tell({ kind: 'serving', url: services.url });
+  const options = { ...settings, masters: [master], access, dns, secure, isSecure: secure !== undefined, logger };
+  accessControl = new ChannelAccessControl(settings.accessControl, sendToMaster);
+  const services = await startServices({ ...options, ...createParts({ ...options, accessControl }) });
+  sendToMaster({ kind: 'serving', url: services.url });
   return services;
 }
 
@@ -89,7 +89,7 @@ function fail(error: unknown): void {
 }
 
 function accessByMaster(keys: KeyRing | undefined): Access {
-  const { authorization, refresh, renew } = new RenewedAccess(undefined, askForTicket);
+  const { authorization, refresh, renew } = new AutoRenewingAccess(undefined, requestTicket);
   return {
     get authorities() {
       return keys?.identity.authorities;
@@ -100,25 +100,25 @@ function accessByMaster(keys: KeyRing | undefined): Access {
   };
 }
 
-async function askForTicket(): Promise<Shown> {
+async function requestTicket(): Promise<ExpiringAuthorization> {
   const number = ++lastTicket;
-  const ticket = await new Promise<Shown | { readonly error: string }>((resolve) => {
+  const ticket = await new Promise<ExpiringAuthorization | { readonly error: string }>((resolve) => {
     tickets.set(number, resolve);
-    tell({ kind: 'ticket', number });
+    sendToMaster({ kind: 'ticket', number });
   });
   if ('error' in ticket) throw new MesoError('NOT_AUTHENTICATED', ticket.error);
   return ticket;
 }
 
-function onShown(listener: (next: OwnCertificate) => void): () => void {
-  shownListeners.add(listener);
-  return () => shownListeners.delete(listener);
+function onShown(listener: (next: CertificateAndKey) => void): () => void {
+  certificateListeners.add(listener);
+  return () => certificateListeners.delete(listener);
 }
 
 /** Returns a logger that forwards to the master, so that operators find everything in one log and format. */
 function createChannelLogger(level: LogLevel, bound: object = { part: 'services' }): Logger {
   const log = (severity: Exclude<LogLevel, 'silent'>) => (fields: object, message: string) => {
-    if (RANK[severity] >= RANK[level]) tell({ kind: 'log', level: severity, fields: { ...bound, ...fields }, message });
+    if (RANK[severity] >= RANK[level]) sendToMaster({ kind: 'log', level: severity, fields: { ...bound, ...fields }, message });
   };
   return {
     level,
@@ -130,6 +130,6 @@ function createChannelLogger(level: LogLevel, bound: object = { part: 'services'
   };
 }
 
-function tell(message: FromServices): void {
+function sendToMaster(message: MessageFromServices): void {
   if (process.connected) process.send?.(message, () => undefined);
 }

@@ -25,13 +25,13 @@ export interface IdealCluster {
 }
 
 /**
- * The cluster is filled in `STEPS` increments, or `STEPS_OF_EACH` per framework if that is more, so that each gets
+ * The cluster is filled in `STEPS` increments, or `STEPS_PER_FRAMEWORK` per framework if that is more, so that each gets
  * some.
  */
 const STEPS = 2000;
-const STEPS_OF_EACH = 4;
+const STEPS_PER_FRAMEWORK = 4;
 /** Tolerance for floating-point rounding. */
-const NOTHING = 1e-9;
+const EPSILON = 1e-9;
 
 interface Node {
   readonly parent: Node | undefined;
@@ -62,13 +62,13 @@ export class IdealShares {
   }
 
   of(demands: readonly Demand[]): readonly number[] {
-    this.#step = 1 / Math.max(STEPS, STEPS_OF_EACH * demands.length);
+    this.#step = 1 / Math.max(STEPS, STEPS_PER_FRAMEWORK * demands.length);
     const root = this.#node(undefined, undefined, undefined);
     const nodes = new Map<string, Node>();
     const leaves = demands.map((demand) => this.#node(this.#roleNode(demand.role, root, nodes), undefined, demand));
     const free = this.cluster.totals.slice();
     const roles = [...nodes.values()];
-    this.#fill(root, leaves, free, (leaf) => lacksGuarantee(leaf));
+    this.#fill(root, leaves, free, (leaf) => hasUnmetGuarantee(leaf));
     this.#keepGuarantees(roles, free);
     this.#fill(root, leaves, free, () => true);
     return leaves.map((leaf) => this.shareOf(leaf.has));
@@ -87,16 +87,16 @@ export class IdealShares {
 
   /** Repeatedly grows the leaf with the lowest share, until no leaf that satisfies `may` can grow. */
   #fill(root: Node, leaves: readonly Node[], free: Float64Array, may: (leaf: Node) => boolean): void {
-    const able = new Set(leaves.filter((leaf) => leaf.left > NOTHING && may(leaf)));
+    const able = new Set(leaves.filter((leaf) => leaf.left > EPSILON && may(leaf)));
     openBelow(root, able);
-    for (let leaf = poorest(root); leaf !== undefined; leaf = poorest(root)) {
+    for (let leaf = lowestShareLeaf(root); leaf !== undefined; leaf = lowestShareLeaf(root)) {
       const canGrow = this.#grow(leaf, free) && may(leaf);
-      this.#settle(leaf, canGrow);
+      this.#updateHeaps(leaf, canGrow);
     }
   }
 
   /** Updates the shares and heaps on the path of a leaf that has just grown. It was the heap minimum at every level. */
-  #settle(leaf: Node, canGrow: boolean): void {
+  #updateHeaps(leaf: Node, canGrow: boolean): void {
     let isOpen = canGrow;
     for (let at = leaf; at.parent !== undefined; at = at.parent) {
       const siblings = at.parent.open;
@@ -112,12 +112,12 @@ export class IdealShares {
     const demand = present(leaf.demand, 'frameworks grow');
     const ofOne = this.shareOf(demand.perTask);
     const wanted = Math.min(leaf.left, ofOne > 0 ? this.#step / ofOne : leaf.left);
-    const given = Math.min(wanted, roomFor(leaf, demand.perTask, free));
-    if (!(given > NOTHING) || !Number.isFinite(given)) return false;
+    const given = Math.min(wanted, tasksThatFit(leaf, demand.perTask, free));
+    if (!(given > EPSILON) || !Number.isFinite(given)) return false;
     leaf.left -= given;
     addTimes(free, demand.perTask, -given);
     for (let at: Node | undefined = leaf; at !== undefined; at = at.parent) addTimes(at.has, demand.perTask, given);
-    return given === wanted && leaf.left > NOTHING;
+    return given === wanted && leaf.left > EPSILON;
   }
 
   /** Removes unmet guarantees from the free resources, even if their role has no demand. */
@@ -163,25 +163,25 @@ export class IdealShares {
 }
 
 /** Whether the leaf's nearest guarantee is unmet for a resource that its tasks use. */
-function lacksGuarantee(leaf: Node): boolean {
+function hasUnmetGuarantee(leaf: Node): boolean {
   let at: Node | undefined = leaf;
   while (at !== undefined && at.guarantees === undefined) at = at.parent;
   return (
-    at?.guarantees?.some((amount, i) => amount - (at.has[i] ?? 0) > NOTHING && (leaf.demand?.perTask[i] ?? 0) > 0) ===
+    at?.guarantees?.some((amount, i) => amount - (at.has[i] ?? 0) > EPSILON && (leaf.demand?.perTask[i] ?? 0) > 0) ===
     true
   );
 }
 
 /** Returns how many tasks fit within the free resources and all quota limits. */
-function roomFor(leaf: Node, perTask: Float64Array, free: Float64Array): number {
-  let room = Number.POSITIVE_INFINITY;
+function tasksThatFit(leaf: Node, perTask: Float64Array, free: Float64Array): number {
+  let capacity = Number.POSITIVE_INFINITY;
   perTask.forEach((amount, i) => {
     if (amount <= 0) return;
-    room = Math.min(room, (free[i] ?? 0) / amount);
+    capacity = Math.min(capacity, (free[i] ?? 0) / amount);
     for (let at: Node | undefined = leaf; at !== undefined; at = at.parent)
-      if (at.limits !== undefined) room = Math.min(room, Math.max(0, (at.limits[i] ?? 0) - (at.has[i] ?? 0)) / amount);
+      if (at.limits !== undefined) capacity = Math.min(capacity, Math.max(0, (at.limits[i] ?? 0) - (at.has[i] ?? 0)) / amount);
   });
-  return room;
+  return capacity;
 }
 
 /** Builds the heaps of growable children in a subtree. Returns whether it contains a leaf in `able`. */
@@ -192,7 +192,7 @@ function openBelow(node: Node, able: ReadonlySet<Node>): boolean {
   return node.open.length > 0;
 }
 
-function poorest(root: Node): Node | undefined {
+function lowestShareLeaf(root: Node): Node | undefined {
   let at: Node | undefined = root;
   while (at !== undefined && at.demand === undefined) at = at.open[0];
   return at;

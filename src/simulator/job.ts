@@ -29,18 +29,18 @@ export interface JobContext {
 }
 
 /** XORed into the seed, so that input locations and durations use different random streams. */
-const PLACES = 0x9e3779b9;
+const LOCATION_SEED_SALT = 0x9e3779b9;
 
 /** Whether a task starts on an agent with its input, on another agent, or not yet. */
 export type Placement = 'local' | 'remote' | 'none';
 
-export class Job {
+export class SimulatedJob {
   readonly resources: Resources;
   readonly arrivedMs: number;
   readonly lengthMs: number | undefined;
   /** The generator for task durations, sampled in launch order. */
   readonly lengths: Random;
-  readonly #places: Random;
+  readonly #locations: Random;
   readonly #agents: number;
   /** Time at which the current stage's tasks became ready. */
   readyMs: number;
@@ -59,7 +59,7 @@ export class Job {
     { agents, seed }: JobContext,
   ) {
     this.lengths = seededRandom(seed);
-    this.#places = seededRandom(seed ^ PLACES);
+    this.#locations = seededRandom(seed ^ LOCATION_SEED_SALT);
     this.#agents = agents;
     this.resources = options.resources;
     this.arrivedMs = options.arrivedMs;
@@ -148,7 +148,7 @@ export class Job {
 
   #drawAgents(count: number): ReadonlySet<number> {
     const drawn = new Set<number>();
-    while (drawn.size < Math.min(count, this.#agents)) drawn.add(Math.floor(this.#places.next() * this.#agents));
+    while (drawn.size < Math.min(count, this.#agents)) drawn.add(Math.floor(this.#locations.next() * this.#agents));
     return drawn;
   }
 }

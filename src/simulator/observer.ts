@@ -17,7 +17,7 @@ import type {
 import { Samples } from './samples.js';
 import type { Scenario } from './scenario.js';
 import type { SimulatedFramework } from './simulated-framework.js';
-import { Scalars, UsageMeter } from './usage-meter.js';
+import { ClusterScalars, UsageMeter } from './usage-meter.js';
 
 interface Watched {
   readonly framework: SimulatedFramework;
@@ -32,8 +32,8 @@ interface RoleWatched {
   readonly shares: number[];
 }
 
-export class Observer {
-  readonly #scalars: Scalars;
+export class SimulationRecorder {
+  readonly #scalars: ClusterScalars;
   readonly #ideal: IdealShares;
   readonly #used: UsageMeter;
   readonly #offered: UsageMeter;
@@ -46,7 +46,7 @@ export class Observer {
   readonly #maxUsed: Float64Array;
 
   constructor(private readonly scenario: Scenario) {
-    this.#scalars = new Scalars(scenario.agents);
+    this.#scalars = new ClusterScalars(scenario.agents);
     const { names, totals } = this.#scalars;
     const { roles, policies } = scenario;
     this.#ideal = new IdealShares({ names, totals, excluded: policies.excludedResourceNames, roles });

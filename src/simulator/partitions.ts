@@ -40,12 +40,12 @@ export function partitionScenarios(scenario: Scenario, partitions: readonly Part
   return partitions.map(({ frameworks, agents }) => ({
     ...scenario,
     name: `${scenario.name}: ${frameworks.join(', ')}`,
-    agents: deal(left, agents),
+    agents: assignAgents(left, agents),
     frameworks: scenario.frameworks.filter(({ group }) => frameworks.includes(group)),
   }));
 }
 
-export function compare(shared: SimulationResult, parts: readonly SimulationResult[]): Comparison {
+export function compareWithPartitions(shared: SimulationResult, parts: readonly SimulationResult[]): Comparison {
   const resources = shared.resources.map(({ name, total, mean }) => {
     const used = parts.flatMap((part) => part.resources.filter((other) => other.name === name));
     const amount = used.reduce((sum, own) => sum + own.mean * own.total, 0);
@@ -80,7 +80,7 @@ function meanOf(parts: readonly (Quantiles | undefined)[]): number | undefined {
   return count === 0 ? undefined : known.reduce((sum, part) => sum + part.mean * part.count, 0) / count;
 }
 
-function deal(left: readonly { readonly group: AgentGroup; taken: number }[], wanted: number): readonly AgentGroup[] {
+function assignAgents(left: readonly { readonly group: AgentGroup; taken: number }[], wanted: number): readonly AgentGroup[] {
   const dealt: AgentGroup[] = [];
   let open = wanted;
   for (const from of left) {

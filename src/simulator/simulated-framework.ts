@@ -1,6 +1,6 @@
 /**
  * A simulated scheduler: jobs arrive, offers are answered, and tasks run for their sampled duration. It acts on the
- * cluster only through `Cluster`. Arrivals and job sizes use a per-framework generator, and durations and input
+ * cluster only through `SimulatedCluster`. Arrivals and job sizes use a per-framework generator, and durations and input
  * locations a per-job one, so the workload does not depend on other frameworks.
  */
 import { present } from '../base/assert.js';
@@ -8,13 +8,13 @@ import { type Random, seededRandom } from '../base/random.js';
 import type { OfferDecision } from '../offers/allocator/allocator.js';
 import type { Resources } from '../offers/resources/resources.js';
 import { exponential, sample, sampleCount } from './distribution.js';
-import { Job, type JobOptions } from './job.js';
+import { SimulatedJob, type JobOptions } from './job.js';
 import { Samples } from './samples.js';
 import type { FrameworkSpec, RecordedJob } from './scenario.js';
-import { takeTask } from './take-task.js';
+import { selectTaskResources } from './take-task.js';
 
 /** What a framework can do to its cluster. */
-export interface Cluster {
+export interface SimulatedCluster {
   readonly nowMs: number;
   readonly agents: number;
   after(delayMs: number, action: () => void): void;
@@ -74,8 +74,8 @@ export class SimulatedFramework {
   /** The generator for arrivals and job sizes, which are always sampled in the same order. */
   readonly #random: Random;
   /** Jobs in arrival order. Those without waiting tasks are removed lazily. */
-  #queue: Job[] = [];
-  readonly #unfinished = new Set<Job>();
+  #queue: SimulatedJob[] = [];
+  readonly #unfinished = new Set<SimulatedJob>();
   readonly #held = new Map<string, OpenOffer>();
   readonly #taggedTask: Resources;
   #isSuppressed = false;
@@ -83,7 +83,7 @@ export class SimulatedFramework {
   constructor(
     readonly spec: FrameworkSpec,
     seed: number,
-    private readonly cluster: Cluster,
+    private readonly cluster: SimulatedCluster,
   ) {
     this.#random = seededRandom(seed);
     this.#taggedTask = spec.taskResources.allocatedTo(spec.role);
@@ -122,11 +122,11 @@ export class SimulatedFramework {
         this.#addJob({ tasks: Number.POSITIVE_INFINITY });
         break;
       case 'poisson':
-        this.#arriveInTurn(() => exponential(arrivals.meanGapMs, this.#random), arrivals.limit);
+        this.#scheduleArrivals(() => exponential(arrivals.meanGapMs, this.#random), arrivals.limit);
         break;
       case 'fixed':
         this.#addJob();
-        this.#arriveInTurn(() => arrivals.everyMs, arrivals.limit - 1);
+        this.#scheduleArrivals(() => arrivals.everyMs, arrivals.limit - 1);
         break;
       case 'at':
         for (const atMs of arrivals.timesMs) cluster.after(atMs - cluster.nowMs, () => this.#addJob());
@@ -138,7 +138,7 @@ export class SimulatedFramework {
         for (const job of arrivals.jobs) cluster.after(job.atMs - cluster.nowMs, () => this.#addRecorded(job));
         break;
     }
-    this.#settleSuppression();
+    this.#updateSuppression();
   }
 
   /** One OFFERS event. */
@@ -161,12 +161,12 @@ export class SimulatedFramework {
 
   // Work.
 
-  #arriveInTurn(nextGapMs: () => number, left: number): void {
+  #scheduleArrivals(nextGapMs: () => number, left: number): void {
     if (left <= 0) return;
     this.cluster.after(nextGapMs(), () => {
       if (this.cluster.nowMs >= this.spec.endMs) return;
       this.#addJob();
-      this.#arriveInTurn(nextGapMs, left - 1);
+      this.#scheduleArrivals(nextGapMs, left - 1);
     });
   }
 
@@ -189,13 +189,13 @@ export class SimulatedFramework {
       ...recorded,
       tasks: recorded.tasks ?? sampleCount(jobs.tasks, this.#random),
     };
-    const job = new Job(options, { agents: this.cluster.agents, seed: Math.floor(this.#random.next() * 2 ** 32) });
+    const job = new SimulatedJob(options, { agents: this.cluster.agents, seed: Math.floor(this.#random.next() * 2 ** 32) });
     this.counts.jobsArrived++;
     this.#unfinished.add(job);
     this.#enqueue(job);
   }
 
-  #enqueue(job: Job): void {
+  #enqueue(job: SimulatedJob): void {
     this.#queue.push(job);
     this.#onMoreStartable();
   }
@@ -203,7 +203,7 @@ export class SimulatedFramework {
   /** Called when more tasks can start, including when a job drops below its parallelism limit. */
   #onMoreStartable(): void {
     this.#serveFromHeld();
-    this.#settleSuppression();
+    this.#updateSuppression();
   }
 
   #stop(): void {
@@ -212,8 +212,8 @@ export class SimulatedFramework {
       if (job.isDone) this.#unfinished.delete(job);
     }
     this.#queue = [];
-    for (const agentId of [...this.#held.keys()]) this.#letGo(agentId);
-    this.#settleSuppression();
+    for (const agentId of [...this.#held.keys()]) this.#declineHeld(agentId);
+    this.#updateSuppression();
   }
 
   // Offers.
@@ -225,20 +225,20 @@ export class SimulatedFramework {
       if (offer.rest.isEmpty) this.cluster.offersEnded(this, 1);
       else this.#keepOrDecline(offer);
     }
-    this.#settleSuppression();
+    this.#updateSuppression();
   }
 
   #launchFrom(offer: OpenOffer): void {
     let tooLarge: Resources | undefined;
     for (let at = 0; at < this.#queue.length; ) {
-      const job = this.#queue[at] as Job;
+      const job = this.#queue[at] as SimulatedJob;
       if (job.waiting === 0) {
         this.#queue.splice(at, 1);
         continue;
       }
       at++;
       while (job.canStart && job.resources !== tooLarge) {
-        const taken = takeTask(offer.rest, job.resources);
+        const taken = selectTaskResources(offer.rest, job.resources);
         if (taken === undefined) tooLarge = job.resources;
         else if (!this.#maybeLaunch(job, offer, taken)) break;
       }
@@ -246,7 +246,7 @@ export class SimulatedFramework {
     }
   }
 
-  #maybeLaunch(job: Job, offer: OpenOffer, taken: Resources): boolean {
+  #maybeLaunch(job: SimulatedJob, offer: OpenOffer, taken: Resources): boolean {
     const { cluster, counts } = this;
     const placement = job.maybeStart(offer.agent, cluster.nowMs);
     if (placement === 'none') return false;
@@ -264,7 +264,7 @@ export class SimulatedFramework {
     return true;
   }
 
-  #endTask(job: Job, agentId: string, taken: Resources): void {
+  #endTask(job: SimulatedJob, agentId: string, taken: Resources): void {
     this.counts.ended++;
     this.cluster.release(this, agentId, taken);
     if (job.endTask(this.cluster.nowMs)) this.#enqueue(job);
@@ -272,14 +272,14 @@ export class SimulatedFramework {
     else this.#onMoreStartable();
   }
 
-  #finish(job: Job): void {
+  #finish(job: SimulatedJob): void {
     this.#unfinished.delete(job);
     this.counts.jobsDone++;
     this.jobTimes.push(this.cluster.nowMs - job.arrivedMs);
     const { arrivals } = this.spec;
     if (arrivals.kind === 'back-to-back' && this.counts.jobsArrived < arrivals.limit)
       this.cluster.after(arrivals.pauseMs, () => this.#addJob());
-    this.#settleSuppression();
+    this.#updateSuppression();
   }
 
   #keepOrDecline(offer: OpenOffer): void {
@@ -298,11 +298,11 @@ export class SimulatedFramework {
     this.#held.set(offer.agentId, offer);
     cluster.watchHeld(this, offer);
     cluster.after(holdMs, () => {
-      if (this.#held.get(offer.agentId) === offer) this.#letGo(offer.agentId);
+      if (this.#held.get(offer.agentId) === offer) this.#declineHeld(offer.agentId);
     });
   }
 
-  #letGo(agentId: string): void {
+  #declineHeld(agentId: string): void {
     const offer = this.#held.get(agentId);
     this.#held.delete(agentId);
     if (offer !== undefined) this.#decline(offer);
@@ -323,7 +323,7 @@ export class SimulatedFramework {
     }
   }
 
-  #settleSuppression(): void {
+  #updateSuppression(): void {
     if (!this.spec.scheduler.suppresses) return;
     const isIdle = !this.#queue.some((job) => job.canStart);
     if (isIdle === this.#isSuppressed) return;

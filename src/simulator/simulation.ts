@@ -12,27 +12,27 @@ import { AllocationSchedule } from '../offers/allocator/allocation-schedule.js';
 import type { Allocator, OfferDecision } from '../offers/allocator/allocator.js';
 import { createAllocator } from '../offers/allocator/hierarchical-allocator.js';
 import type { Resources } from '../offers/resources/resources.js';
-import { Observer } from './observer.js';
+import { SimulationRecorder } from './observer.js';
 import type { SimulationResult } from './result.js';
 import type { AgentGroup, Scenario } from './scenario.js';
-import { type Cluster, type OpenOffer, SimulatedFramework } from './simulated-framework.js';
+import { type SimulatedCluster, type OpenOffer, SimulatedFramework } from './simulated-framework.js';
 
 const AGENT_CAPABILITIES = new Set(['MULTI_ROLE', 'HIERARCHICAL_ROLE', 'RESERVATION_REFINEMENT'] as const);
 
-export class Simulation implements Cluster {
+export class Simulation implements SimulatedCluster {
   nowMs = 0;
   readonly #timers = new Timers<() => void>();
   readonly #allocator: Allocator;
   readonly #schedule: AllocationSchedule;
   readonly #agentIndex = new Map<string, number>();
   readonly #frameworks = new Map<string, SimulatedFramework>();
-  readonly #observer: Observer;
+  readonly #observer: SimulationRecorder;
 
   constructor(private readonly scenario: Scenario) {
     const { seed, policies } = scenario;
     this.#allocator = createAllocator({ ...policies, seed });
     this.#schedule = new AllocationSchedule(this.#timers, policies.allocationIntervalMs);
-    this.#observer = new Observer(scenario);
+    this.#observer = new SimulationRecorder(scenario);
     this.#setUp();
   }
 
@@ -89,7 +89,7 @@ export class Simulation implements Cluster {
   watchHeld(framework: SimulatedFramework, offer: OpenOffer, fromMs = offer.sinceMs): void {
     const afterMs = this.scenario.policies.rescindHeldOffersAfterMs;
     if (afterMs !== undefined)
-      this.after(fromMs + afterMs - this.nowMs, () => this.#maybeTakeBack(framework, offer, afterMs));
+      this.after(fromMs + afterMs - this.nowMs, () => this.#maybeRescind(framework, offer, afterMs));
   }
 
   release(framework: SimulatedFramework, agentId: string, resources: Resources): void {
@@ -111,7 +111,7 @@ export class Simulation implements Cluster {
    * Rescinds a held offer if a framework without offers is waiting for it, and filters it from the holder for
    * `afterMs`, as the master does.
    */
-  #maybeTakeBack(framework: SimulatedFramework, offer: OpenOffer, afterMs: number): void {
+  #maybeRescind(framework: SimulatedFramework, offer: OpenOffer, afterMs: number): void {
     if (!framework.isHolding(offer)) return;
     const { agentId, rest: resources } = offer;
     const held = { frameworkId: framework.id, agentId, resources };

@@ -8,7 +8,7 @@ import type { ResourceEntry, Resources } from '../offers/resources/resources.js'
  * Returns the offered resources that `task` would use, or undefined if it does not fit. Both are role-tagged, and
  * `task` has no reservations.
  */
-export function takeTask(offered: Resources, task: Resources): Resources | undefined {
+export function selectTaskResources(offered: Resources, task: Resources): Resources | undefined {
   if (!offered.entries.some(isReserved)) return offered.contains(task) ? task : undefined;
   const scalars = task.filter(({ kind }) => kind.type === 'SCALAR');
   const others = task.filter(({ kind }) => kind.type !== 'SCALAR');

@@ -4,7 +4,7 @@
  * prototype-free maps and copied bytes. Synchronous and pure, apart from an internal scratch buffer.
  */
 import { type Rejection, reject } from '../base/rejection.js';
-import { WireFault } from './fault.js';
+import { WireDecodeError } from './fault.js';
 import { decoderOf } from './protobuf-decode.js';
 import { encoderOf } from './protobuf-encode.js';
 import { ProtobufReader } from './protobuf-reader.js';
@@ -46,7 +46,7 @@ export function decodeProtobuf<T extends object>(type: MessageType<T>, bytes: Ui
   try {
     message = decoderOf(type)(reader);
   } catch (error) {
-    if (error instanceof WireFault)
+    if (error instanceof WireDecodeError)
       return reject('malformed', `Failed to parse ${type.fullName} from protobuf: ${error.text}`);
     throw error;
   }

@@ -16,7 +16,7 @@ export const IMAGE_SCHEME = 'docker://';
 const MESSAGE_PREFIX = 'Downloading ';
 
 /** Formats progress, such as `https://host/model.tgz, 12M of 300M (4%), file 1 of 2` or `image alpine:3.20, 12M`. */
-export function fetchText({ bytes, files, files_done, total_bytes, uri }: DownloadProgress): string {
+export function formatDownloadProgress({ bytes, files, files_done, total_bytes, uri }: DownloadProgress): string {
   const total =
     total_bytes === undefined ? '' : ` of ${formatBytes(total_bytes)} (${formatPercent(bytes, total_bytes)})`;
   const what = uri.startsWith(IMAGE_SCHEME) ? `image ${uri.slice(IMAGE_SCHEME.length)}` : uri;
@@ -25,7 +25,7 @@ export function fetchText({ bytes, files, files_done, total_bytes, uri }: Downlo
 
 /** `progress` is undefined while the task's download is queued behind others. */
 export function downloadMessage(progress: DownloadProgress | undefined): string {
-  return `${MESSAGE_PREFIX}${progress === undefined ? 'is queued behind other downloads on the agent' : fetchText(progress)}`;
+  return `${MESSAGE_PREFIX}${progress === undefined ? 'is queued behind other downloads on the agent' : formatDownloadProgress(progress)}`;
 }
 
 export function isDownloadMessage(message: string | undefined): message is string {

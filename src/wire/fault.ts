@@ -2,8 +2,8 @@
  * The decoders' internal error, which codec.ts and json.ts convert to a `Rejection`. Throwing keeps result checks out
  * of the inner loops. Each enclosing message prepends its part of the field path.
  */
-export class WireFault extends Error {
-  override readonly name = 'WireFault';
+export class WireDecodeError extends Error {
+  override readonly name = 'WireDecodeError';
   /** Path of the invalid field, such as `accept.offer_ids[2].value`. Empty for the top-level message. */
   path = '';
 

@@ -4,16 +4,16 @@
  */
 import type * as mesos from './gen/mesos.js';
 
-export function hideInContainer<T extends mesos.ContainerInfo | undefined>(container: T): T {
+export function redactContainerSecrets<T extends mesos.ContainerInfo | undefined>(container: T): T {
   if (container === undefined) return container;
   const { mesos: own, volumes } = container;
   const image = hideInImage(own?.image);
-  const shown = mapChanged(volumes, hideInVolume);
-  if (image === own?.image && shown === volumes) return container;
-  return { ...container, ...(own === undefined ? {} : { mesos: { ...own, image } }), volumes: shown };
+  const redacted = mapChanged(volumes, hideInVolume);
+  if (image === own?.image && redacted === volumes) return container;
+  return { ...container, ...(own === undefined ? {} : { mesos: { ...own, image } }), volumes: redacted };
 }
 
-export function hideInCommand<T extends mesos.CommandInfo | undefined>(command: T): T {
+export function redactCommandSecrets<T extends mesos.CommandInfo | undefined>(command: T): T {
   const variables = mapChanged(command?.environment?.variables, (variable) => {
     const secret = hide(variable.secret);
     return secret === variable.secret ? variable : { ...variable, secret };
@@ -21,14 +21,14 @@ export function hideInCommand<T extends mesos.CommandInfo | undefined>(command: 
   return variables === command?.environment?.variables ? command : { ...command, environment: { variables } };
 }
 
-export function hideInHealthCheck<T extends mesos.HealthCheck | undefined>(check: T): T {
-  const command = hideInCommand(check?.command);
+export function redactHealthCheckSecrets<T extends mesos.HealthCheck | undefined>(check: T): T {
+  const command = redactCommandSecrets(check?.command);
   return command === check?.command ? check : { ...check, command };
 }
 
-export function hideInExecutor(executor: mesos.ExecutorInfo): mesos.ExecutorInfo {
-  const command = hideInCommand(executor.command);
-  const container = hideInContainer(executor.container);
+export function redactExecutorSecrets(executor: mesos.ExecutorInfo): mesos.ExecutorInfo {
+  const command = redactCommandSecrets(executor.command);
+  const container = redactContainerSecrets(executor.container);
   return command === executor.command && container === executor.container
     ? executor
     : { ...executor, command, container };

@@ -1,5 +1,5 @@
 /**
- * Compiles a message table into a decoder of parsed JSON, once per type. Throws `WireFault`. It implements the lenient
+ * Compiles a message table into a decoder of parsed JSON, once per type. Throws `WireDecodeError`. It implements the lenient
  * rules of docs/protocol.md#json:
  * - null means unset, and unknown keys are ignored.
  * - Numbers and booleans may be strings, and a single value may replace a list.
@@ -7,7 +7,7 @@
  * - Integers are truncated towards zero, as in Mesos, and then range-checked.
  * - If several members of a oneof are set, the alphabetically last wins, because Mesos iterates over sorted keys.
  */
-import { excerpt, WireFault } from './fault.js';
+import { excerpt, WireDecodeError } from './fault.js';
 import { canonicalInt64 } from './int64.js';
 import { parseNumberText } from './json-parse.js';
 import type { EnumType, Field, MessageType, ScalarName } from './schema.js';
@@ -46,7 +46,7 @@ function compile(type: MessageType<object>): ValueReader {
   let layout: Layout | undefined;
   return (value, context) => {
     if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-      throw new WireFault(`expected an object, found ${kindOf(value)}`);
+      throw new WireDecodeError(`expected an object, found ${kindOf(value)}`);
     }
     layout ??= layoutOf(type);
     descend(context);
@@ -74,7 +74,7 @@ function readField(read: FieldReader, key: string, message: Message, value: unkn
   try {
     read(message, value, context);
   } catch (error) {
-    throw error instanceof WireFault ? error.inside(key) : error;
+    throw error instanceof WireDecodeError ? error.inside(key) : error;
   }
 }
 
@@ -91,7 +91,7 @@ function fieldReader(type: MessageType<object>, field: Field): FieldReader {
   const read = valueReader(field);
   const { name } = field;
   const single: FieldReader = (message, value, context) => {
-    if (Array.isArray(value)) throw new WireFault('expected a single value, found an array');
+    if (Array.isArray(value)) throw new WireDecodeError('expected a single value, found an array');
     const item = read(value, context);
     if (item !== undefined) message[name] = item;
   };
@@ -144,13 +144,13 @@ function readElements(read: ValueReader, values: readonly unknown[], items: unkn
       }
     }
   } catch (error) {
-    throw error instanceof WireFault ? error.inside(`[${index}]`) : error;
+    throw error instanceof WireDecodeError ? error.inside(`[${index}]`) : error;
   }
 }
 
 function descend(context: JsonContext): void {
   context.depth += 1;
-  if (context.depth > MAX_DEPTH) throw new WireFault(`nested more than ${MAX_DEPTH} levels deep`);
+  if (context.depth > MAX_DEPTH) throw new WireDecodeError(`nested more than ${MAX_DEPTH} levels deep`);
 }
 
 function mapReader(field: Field): FieldReader {
@@ -159,7 +159,7 @@ function mapReader(field: Field): FieldReader {
   const readKey = keyReader(field.key ?? 'string');
   return (message, value, context) => {
     if (typeof value !== 'object' || Array.isArray(value))
-      throw new WireFault(`expected an object, found ${kindOf(value)}`);
+      throw new WireDecodeError(`expected an object, found ${kindOf(value)}`);
     // No prototype: a key such as __proto__ or constructor is a key like any other.
     const map = Object.create(null) as Message;
     let isEmpty = true;
@@ -177,10 +177,10 @@ function mapReader(field: Field): FieldReader {
 
 function readEntry(read: ValueReader, key: string, value: unknown, context: JsonContext): unknown {
   try {
-    if (Array.isArray(value)) throw new WireFault('expected a single value, found an array');
+    if (Array.isArray(value)) throw new WireDecodeError('expected a single value, found an array');
     return read(value, context);
   } catch (error) {
-    throw error instanceof WireFault ? error.inside(`[${excerpt(key)}]`) : error;
+    throw error instanceof WireDecodeError ? error.inside(`[${excerpt(key)}]`) : error;
   }
 }
 
@@ -199,10 +199,10 @@ function valueReader(field: Field): ValueReader {
 function enumReader(type: EnumType<string>, isRequired: boolean): ValueReader {
   return (value) => {
     if (typeof value !== 'string')
-      throw new WireFault(`expected the name of a ${type.fullName}, found ${kindOf(value)}`);
+      throw new WireDecodeError(`expected the name of a ${type.fullName}, found ${kindOf(value)}`);
     if (type.numberOf.has(value)) return value;
     if (type.unknown !== undefined) return type.unknown;
-    if (isRequired) throw new WireFault(`${excerpt(value)} is not a ${type.fullName}`);
+    if (isRequired) throw new WireDecodeError(`${excerpt(value)} is not a ${type.fullName}`);
     return undefined;
   };
 }
@@ -217,9 +217,9 @@ function kindOf(value: unknown): string {
 /** A number, or a string that holds one. */
 function numeric(value: unknown): number | bigint {
   if (typeof value === 'number' || typeof value === 'bigint') return value;
-  if (typeof value !== 'string') throw new WireFault(`expected a number, found ${kindOf(value)}`);
+  if (typeof value !== 'string') throw new WireDecodeError(`expected a number, found ${kindOf(value)}`);
   const number = parseNumberText(value);
-  if (number === undefined) throw new WireFault(`expected a number, found ${excerpt(value)}`);
+  if (number === undefined) throw new WireDecodeError(`expected a number, found ${excerpt(value)}`);
   return number;
 }
 
@@ -234,9 +234,9 @@ function integerReader(bits: 32 | 64, isSigned: boolean): ValueReader {
     // Adding zero turns -0 into 0.
     const whole = typeof number === 'number' ? Math.trunc(number) + 0 : number;
     if (typeof whole === 'number' && whole >= safeLow && whole <= safeHigh) return whole;
-    if (typeof whole === 'number' && !Number.isFinite(whole)) throw new WireFault(`expected ${kind}, found ${whole}`);
+    if (typeof whole === 'number' && !Number.isFinite(whole)) throw new WireDecodeError(`expected ${kind}, found ${whole}`);
     const wide = BigInt(whole);
-    if (wide < low || wide > high) throw new WireFault(`${excerpt(String(value))} does not fit ${kind}`);
+    if (wide < low || wide > high) throw new WireDecodeError(`${excerpt(String(value))} does not fit ${kind}`);
     return canonicalInt64(wide);
   };
 }
@@ -247,9 +247,9 @@ const NOT_BASE64 = /[^A-Za-z0-9+/\t-\r ]/;
 
 /** Decodes base64 as Mesos does: it skips white space, stops at the first `=` and drops an incomplete last byte. */
 function bytesOf(value: unknown): Uint8Array {
-  if (typeof value !== 'string') throw new WireFault(`expected base64 text, found ${kindOf(value)}`);
+  if (typeof value !== 'string') throw new WireDecodeError(`expected base64 text, found ${kindOf(value)}`);
   const [digits = ''] = value.split('=', 1);
-  if (NOT_BASE64.test(digits)) throw new WireFault('not valid base64');
+  if (NOT_BASE64.test(digits)) throw new WireDecodeError('not valid base64');
   return new Uint8Array(Buffer.from(digits, 'base64'));
 }
 
@@ -257,11 +257,11 @@ function boolOf(value: unknown): boolean {
   if (typeof value === 'boolean') return value;
   const word = typeof value === 'string' ? value.trim() : undefined;
   if (word === 'true' || word === 'false') return word === 'true';
-  throw new WireFault(`expected true or false, found ${typeof value === 'string' ? excerpt(value) : kindOf(value)}`);
+  throw new WireDecodeError(`expected true or false, found ${typeof value === 'string' ? excerpt(value) : kindOf(value)}`);
 }
 
 function textOf(value: unknown): string {
-  if (typeof value !== 'string') throw new WireFault(`expected a string, found ${kindOf(value)}`);
+  if (typeof value !== 'string') throw new WireDecodeError(`expected a string, found ${kindOf(value)}`);
   return value;
 }
 

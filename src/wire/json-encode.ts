@@ -8,7 +8,7 @@
  */
 import { present } from '../base/assert.js';
 import { isWrittenWhenEmpty, jsonFieldOf } from './json-state-fields.js';
-import { unknownName, unsetRequired } from './required.js';
+import { throwUnknownEnumValue, throwMissingRequired } from './required.js';
 import type { Field, MessageType, ScalarName } from './schema.js';
 
 type PlainMessage = Readonly<Record<string, unknown>>;
@@ -56,7 +56,7 @@ function compile(type: MessageType<object>): ValueWriter {
       const slot = slots[index] as Slot;
       const item = message[slot.name];
       if (item === undefined) {
-        if (slot.required) return unsetRequired(type, slot.name);
+        if (slot.required) return throwMissingRequired(type, slot.name);
         if (slot.unset !== undefined) text += (text === '' ? slot.first : slot.next) + slot.unset;
       } else if (slot.isEmpty === undefined || !slot.isEmpty(item)) {
         text += (text === '' ? slot.first : slot.next) + slot.write(item);
@@ -112,7 +112,7 @@ function valueWriter(field: Field): ValueWriter {
   const texts = new Map([...field.enum.numberOf.keys()].map((name) => [name, `"${name}"`]));
   return (value) => {
     const text = texts.get(value as string);
-    return text === undefined ? unknownName(field.enum, value) : text;
+    return text === undefined ? throwUnknownEnumValue(field.enum, value) : text;
   };
 }
 

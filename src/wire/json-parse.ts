@@ -1,9 +1,9 @@
 /**
  * Parses JSON without losing integer precision above 2^53. It uses `JSON.parse` unless the text has 16 consecutive
  * digits or the bare Infinity or NaN that Mesos writes. Then a custom parser with an otherwise identical grammar
- * returns bigints as needed. Throws `WireFault` on invalid JSON. Time is linear and nesting is limited.
+ * returns bigints as needed. Throws `WireDecodeError` on invalid JSON. Time is linear and nesting is limited.
  */
-import { excerpt, WireFault } from './fault.js';
+import { excerpt, WireDecodeError } from './fault.js';
 import { canonicalInt64 } from './int64.js';
 
 /** Nesting accepted in parts that no schema describes. */
@@ -21,21 +21,21 @@ export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text) as unknown;
   } catch (error) {
-    throw new WireFault(`${error instanceof SyntaxError ? oneLine(error.message) : 'cannot be parsed'}`);
+    throw new WireDecodeError(`${error instanceof SyntaxError ? oneLine(error.message) : 'cannot be parsed'}`);
   }
 }
 
 /**
- * Like `parseJson`, for handwritten JSON: errors include the line, and `onTwice` reports duplicate keys. The last
+ * Like `parseJson`, for handwritten JSON: errors include the line, and `onDuplicateKey` reports duplicate keys. The last
  * duplicate wins.
  */
-export function parseWrittenJson(text: string, onTwice?: (key: string, line: number) => void): unknown {
-  if (text.trim() === '') throw new WireFault('it is empty');
-  const parser = new ExactParser(text, onTwice);
+export function parseHandwrittenJson(text: string, onDuplicateKey?: (key: string, line: number) => void): unknown {
+  if (text.trim() === '') throw new WireDecodeError('it is empty');
+  const parser = new ExactParser(text, onDuplicateKey);
   try {
     return parser.parse();
   } catch (error) {
-    throw error instanceof WireFault ? new WireFault(`line ${parser.line}: ${parser.habit ?? error.text}`) : error;
+    throw error instanceof WireDecodeError ? new WireDecodeError(`line ${parser.line}: ${parser.syntaxHint ?? error.text}`) : error;
   }
 }
 
@@ -62,13 +62,13 @@ function numberOf(match: RegExpExecArray): number | bigint {
 
 class ExactParser {
   readonly #text: string;
-  readonly #onTwice: ((key: string, line: number) => void) | undefined;
+  readonly #onDuplicateKey: ((key: string, line: number) => void) | undefined;
   #at = 0;
   #depth = 0;
 
-  constructor(text: string, onTwice?: (key: string, line: number) => void) {
+  constructor(text: string, onDuplicateKey?: (key: string, line: number) => void) {
     this.#text = text;
-    this.#onTwice = onTwice;
+    this.#onDuplicateKey = onDuplicateKey;
   }
 
   /** The current one-based line number. */
@@ -77,7 +77,7 @@ class ExactParser {
   }
 
   /** A hint if parsing stopped at syntax that other languages allow, such as a comment or trailing comma. */
-  get habit(): string | undefined {
+  get syntaxHint(): string | undefined {
     const next = this.#text.charAt(this.#at);
     if (next === '#' || next === '/') return 'JSON has no comments';
     if (next === "'") return 'JSON has double quotes only';
@@ -114,7 +114,7 @@ class ExactParser {
 
   #nested<T>(read: () => T): T {
     this.#depth += 1;
-    if (this.#depth > MAX_DEPTH) throw new WireFault(`nested more than ${MAX_DEPTH} levels deep`);
+    if (this.#depth > MAX_DEPTH) throw new WireDecodeError(`nested more than ${MAX_DEPTH} levels deep`);
     this.#at += 1;
     const value = read();
     this.#depth -= 1;
@@ -128,7 +128,7 @@ class ExactParser {
       this.#blank();
       if (this.#text.charCodeAt(this.#at) !== 0x22) throw this.#unexpected();
       const key = this.#string();
-      if (this.#onTwice !== undefined && key in object) this.#onTwice(key, this.line);
+      if (this.#onDuplicateKey !== undefined && key in object) this.#onDuplicateKey(key, this.line);
       this.#blank();
       if (!this.#take(0x3a)) throw this.#unexpected();
       object[key] = this.#value();
@@ -153,7 +153,7 @@ class ExactParser {
     STRING_END.lastIndex = from + 1;
     for (;;) {
       const match = STRING_END.exec(this.#text);
-      if (match === null) throw new WireFault('a string has no end');
+      if (match === null) throw new WireDecodeError('a string has no end');
       if (match[0] === '"') break;
       STRING_END.lastIndex = match.index + 2;
     }
@@ -161,7 +161,7 @@ class ExactParser {
     try {
       return JSON.parse(this.#text.slice(from, this.#at)) as string;
     } catch {
-      throw new WireFault(`bad string at position ${from}`);
+      throw new WireDecodeError(`bad string at position ${from}`);
     }
   }
 
@@ -195,8 +195,8 @@ class ExactParser {
     }
   }
 
-  #unexpected(): WireFault {
-    if (this.#at >= this.#text.length) return new WireFault('unexpected end');
-    return new WireFault(`unexpected ${excerpt(this.#text.slice(this.#at, this.#at + 1))} at position ${this.#at}`);
+  #unexpected(): WireDecodeError {
+    if (this.#at >= this.#text.length) return new WireDecodeError('unexpected end');
+    return new WireDecodeError(`unexpected ${excerpt(this.#text.slice(this.#at, this.#at + 1))} at position ${this.#at}`);
   }
 }

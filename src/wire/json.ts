@@ -4,10 +4,10 @@
  * required fields, canonical 64-bit integers and prototype-free maps.
  */
 import { Rejection, reject } from '../base/rejection.js';
-import { WireFault } from './fault.js';
+import { WireDecodeError } from './fault.js';
 import { type JsonContext, jsonDecoderOf } from './json-decode.js';
 import { jsonEncoderOf } from './json-encode.js';
-import { parseJson, parseWrittenJson } from './json-parse.js';
+import { parseJson, parseHandwrittenJson } from './json-parse.js';
 import { missingRequired } from './required.js';
 import type { MessageType } from './schema.js';
 
@@ -48,14 +48,14 @@ export function parseJsonText(
   try {
     return parse(text);
   } catch (error) {
-    if (error instanceof WireFault) return reject('malformed', `${prefix}: ${error.text}`);
+    if (error instanceof WireDecodeError) return reject('malformed', `${prefix}: ${error.text}`);
     throw error;
   }
 }
 
-/** Like `parseJsonText`, with better errors for handwritten JSON. See `parseWrittenJson`. */
-export function parseWrittenJsonText(text: string, onTwice?: (key: string, line: number) => void): unknown {
-  return parseJsonText(text, undefined, (written) => parseWrittenJson(written, onTwice));
+/** Like `parseJsonText`, with better errors for handwritten JSON. See `parseHandwrittenJson`. */
+export function parseHandwrittenJsonText(text: string, onDuplicateKey?: (key: string, line: number) => void): unknown {
+  return parseJsonText(text, undefined, (written) => parseHandwrittenJson(written, onDuplicateKey));
 }
 
 /** Like `decodeJson`, for a value that is already parsed. */
@@ -69,7 +69,7 @@ export function decodeJsonValue<T extends object>(
   try {
     message = jsonDecoderOf(type)(value, context) as T;
   } catch (error) {
-    if (error instanceof WireFault)
+    if (error instanceof WireDecodeError)
       return reject('malformed', `${prefix ?? `Failed to parse ${type.fullName} from JSON`}: ${error.text}`);
     throw error;
   }

@@ -90,7 +90,7 @@ export function negotiateAgentResponse(headers: {
   readonly accept: HeaderValue;
   readonly messageAccept: HeaderValue;
 }): ResponseMedia | Rejection {
-  const format = asksForRecords(headers) ? undefined : acceptedFormat(headers.accept);
+  const format = requestsRecordIo(headers) ? undefined : acceptedFormat(headers.accept);
   if (format !== undefined) {
     if (single(headers.messageAccept) === undefined) {
       return { format, contentType: CONTENT_TYPE_OF[format], messageContentType: undefined };
@@ -143,7 +143,7 @@ function isZeroQuality(parameter: string): boolean {
  * mesos-go lists both RecordIO and the message format in Accept. Together with Message-Accept, that can only mean
  * RecordIO.
  */
-function asksForRecords({ accept, messageAccept }: { accept: HeaderValue; messageAccept: HeaderValue }): boolean {
+function requestsRecordIo({ accept, messageAccept }: { accept: HeaderValue; messageAccept: HeaderValue }): boolean {
   const ranges = (single(accept) ?? '').split(',').map((item) => item.split(';')[0]?.trim().toLowerCase());
   return single(messageAccept) !== undefined && ranges.includes(APPLICATION_RECORDIO);
 }

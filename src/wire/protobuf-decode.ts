@@ -1,10 +1,10 @@
 /**
  * Compiles a message table into a proto2 decoder: one array from wire tag to closure per type. Repeated scalars may be
  * packed or unpacked. The last singular scalar or oneof member wins, and singular messages merge. Unknown fields are
- * dropped, as are unknown enum numbers without a fallback. Only fields present on the wire are set. Throws `WireFault`.
+ * dropped, as are unknown enum numbers without a fallback. Only fields present on the wire are set. Throws `WireDecodeError`.
  */
 
-import { WireFault } from './fault.js';
+import { WireDecodeError } from './fault.js';
 import type { ProtobufReader } from './protobuf-reader.js';
 import { byFieldNumber, type EnumType, type Field, type MessageType, type ScalarName } from './schema.js';
 
@@ -133,7 +133,7 @@ function located(name: string, read: FieldReader): FieldReader {
     try {
       return read(reader, before);
     } catch (error) {
-      throw error instanceof WireFault ? error.inside(name) : error;
+      throw error instanceof WireDecodeError ? error.inside(name) : error;
     }
   };
 }
@@ -166,7 +166,7 @@ function repeatedReader(field: Field): FieldReader {
       } while (reader.nextIs(tag));
     } catch (error) {
       const index = (before?.length ?? 0) + reader.mark() - mark;
-      throw error instanceof WireFault ? error.inside(`${name}[${index}]`) : error;
+      throw error instanceof WireDecodeError ? error.inside(`${name}[${index}]`) : error;
     }
     const items = reader.release(mark);
     if (before === undefined) return items;

@@ -6,7 +6,7 @@
 
 import { present } from '../base/assert.js';
 import type { ReverseWriter } from './protobuf-writer.js';
-import { unknownName, unsetRequired } from './required.js';
+import { throwUnknownEnumValue, throwMissingRequired } from './required.js';
 import {
   byFieldNumber,
   type EnumType,
@@ -69,7 +69,7 @@ function compile(type: MessageType<object>): MessageEncoder {
 }
 
 function fromUnrolled(type: MessageType<object>, { write }: Unrolled<object>): MessageEncoder {
-  const unset = (name: string) => unsetRequired(type, name);
+  const unset = (name: string) => throwMissingRequired(type, name);
   let writers: readonly (ValueWriter | undefined)[] | undefined;
   return (writer, message) => {
     writers ??= byFieldNumber(type, fieldWriter);
@@ -86,7 +86,7 @@ function fromTable(type: MessageType<object>): MessageEncoder {
       const slot = slots[index] as Slot;
       const value = message[slot.name];
       if (value !== undefined) slot.write(writer, value);
-      else if (slot.required) unsetRequired(type, slot.name);
+      else if (slot.required) throwMissingRequired(type, slot.name);
     }
   };
 }
@@ -158,7 +158,7 @@ function enumWriter(no: number, type: EnumType<string>): ValueWriter {
   const numberOf = type.numberOf;
   return (writer, value) => {
     const number = numberOf.get(value as string);
-    if (number === undefined) unknownName(type, value);
+    if (number === undefined) throwUnknownEnumValue(type, value);
     else writer.int32(number);
     writer.uint32(tag);
   };

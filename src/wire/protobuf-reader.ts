@@ -1,10 +1,10 @@
 /**
- * Reads protobuf wire primitives from untrusted bytes, without a schema. Throws only `WireFault`: on truncation,
+ * Reads protobuf wire primitives from untrusted bytes, without a schema. Throws only `WireDecodeError`: on truncation,
  * overlong varints, bad wire types, invalid UTF-8 and excessive nesting.
  *
  * Invariant: `position <= end <= buffer.length`, where `end` is the end of the innermost message being read.
  */
-import { WireFault } from './fault.js';
+import { WireDecodeError } from './fault.js';
 import { canonicalInt64, type Int64 } from './int64.js';
 import { MAX_CACHED_TEXT, TextCache } from './text-cache.js';
 
@@ -53,7 +53,7 @@ export class ProtobufReader {
 
   #deeper(): void {
     this.#depth += 1;
-    if (this.#depth > MAX_DEPTH) throw new WireFault(`nested more than ${MAX_DEPTH} levels deep`);
+    if (this.#depth > MAX_DEPTH) throw new WireDecodeError(`nested more than ${MAX_DEPTH} levels deep`);
   }
 
   /** Reads a length prefix and checks it against the remaining input. */
@@ -127,7 +127,7 @@ export class ProtobufReader {
     try {
       return strictUtf8.decode(buffer.subarray(from, from + length));
     } catch {
-      throw new WireFault('text is not valid UTF-8');
+      throw new WireDecodeError('text is not valid UTF-8');
     }
   }
 
@@ -144,7 +144,7 @@ export class ProtobufReader {
 
   /** Steps over a field that the schema does not know. */
   skip(tag: number): void {
-    if (tag >>> 3 === 0) throw new WireFault('field number 0');
+    if (tag >>> 3 === 0) throw new WireDecodeError('field number 0');
     switch (tag & 7) {
       case 0:
         this.#varint();
@@ -162,7 +162,7 @@ export class ProtobufReader {
         this.#take(4);
         break;
       default:
-        throw new WireFault(`unexpected wire type ${tag & 7}`);
+        throw new WireDecodeError(`unexpected wire type ${tag & 7}`);
     }
   }
 
@@ -182,7 +182,7 @@ export class ProtobufReader {
   /** A field tag: a varint that must fit 32 bits. */
   tag(): number {
     const tag = this.uint32();
-    if (tag >= 0x80 && this.#high !== 0) throw new WireFault('field number is too large');
+    if (tag >= 0x80 && this.#high !== 0) throw new WireDecodeError('field number is too large');
     return tag;
   }
 
@@ -242,10 +242,10 @@ export class ProtobufReader {
     }
     throw limit === this.end && limit - this.position < 10
       ? truncated()
-      : new WireFault('varint is longer than 10 bytes');
+      : new WireDecodeError('varint is longer than 10 bytes');
   }
 }
 
-function truncated(): WireFault {
-  return new WireFault('message is truncated');
+function truncated(): WireDecodeError {
+  return new WireDecodeError('message is truncated');
 }

@@ -44,11 +44,11 @@ function collectField(field: Field, type: MessageType<object>, value: unknown, p
  * Throws for a missing required field during encoding. It is a separate function to keep message formatting out of the
  * hot path.
  */
-export function unsetRequired(type: MessageType<object>, name: string): never {
+export function throwMissingRequired(type: MessageType<object>, name: string): never {
   throw new AssertionError(`${type.fullName}: required field ${name} is not set`);
 }
 
 /** Throws for an invalid enum value during encoding. */
-export function unknownName(type: EnumType<string>, value: unknown): never {
+export function throwUnknownEnumValue(type: EnumType<string>, value: unknown): never {
   throw new AssertionError(`${type.fullName} has no value ${String(value)}`);
 }

@@ -14,12 +14,12 @@ export function isSystemContainer(container: mesos.ContainerInfo | undefined): b
 }
 
 /** Whether a Docker Engine runs the container. */
-export function isEngineContainer(container: mesos.ContainerInfo | undefined): boolean {
+export function isDockerEngineContainer(container: mesos.ContainerInfo | undefined): boolean {
   return container?.type === 'DOCKER' && !isSystemContainer(container);
 }
 
 /** Merges `docker.network` and `docker.port_mappings` into `named`, the container's named `network_infos`. */
-export function networksOfSystem(
+export function systemContainerNetworks(
   { docker }: mesos.ContainerInfo,
   named: readonly mesos.NetworkInfo[],
 ): readonly mesos.NetworkInfo[] {

@@ -22,7 +22,7 @@ export function isTerminal(state: mesos.TaskState): boolean {
 }
 
 /** Whether the task is terminal, or was completed in a non-terminal state, as when its agent never returned. */
-export function isOver({ place, state }: Pick<Task, 'place' | 'state'>): boolean {
+export function isTerminalOrCompleted({ place, state }: Pick<Task, 'place' | 'state'>): boolean {
   return isTerminal(state) || place === 'COMPLETED';
 }
 

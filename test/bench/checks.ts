@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import { get } from 'node:http';
 import { setTimeout as pause } from 'node:timers/promises';
 import { systemClock } from '../../src/base/system/clock.js';
-import { Checks } from '../../src/daemon/agent/shell/checks/checks.js';
+import { CheckRunner } from '../../src/daemon/agent/shell/checks/checks.js';
 import { CoreDriver } from '../../src/daemon/agent/shell/core-driver.js';
 import { dial } from '../../src/net/dial.js';
 import { CoreHarness } from '../unit/agent/core-harness.js';
@@ -56,7 +56,7 @@ function startOurs(port: number): Run {
   }
   harness.drain();
   let count = 0;
-  const checks = new Checks({
+  const checks = new CheckRunner({
     network: { connect: dial },
     commands: { run: () => Promise.reject(new Error('there are none')) },
     post: (event) => {

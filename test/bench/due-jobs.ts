@@ -5,7 +5,7 @@
 import { seededRandom } from '../../src/base/random.js';
 import type { ServicesEffect, ServicesEvent } from '../../src/services/core/protocol.js';
 import { ServicesCore } from '../../src/services/core/services-core.js';
-import { Jobs } from '../../src/services/jobs/jobs.js';
+import { JobScheduler } from '../../src/services/jobs/jobs.js';
 import { nextDue } from '../../src/services/jobs/schedule/next-due.js';
 import { matchInSlices } from '../../src/services/placement/match-offers.js';
 import { jobSpec, schedule } from '../sim/services/job-world.js';
@@ -23,7 +23,7 @@ const core = new ServicesCore({
   uuid: () => '',
   match: matchInSlices,
   giveServicePorts: (spec) => spec,
-  jobs: new Jobs({ random, nextDue }),
+  jobs: new JobScheduler({ random, nextDue }),
 });
 const started = new Map<string, number>();
 const steps: number[] = [];

@@ -13,7 +13,7 @@
 import { parseArgs } from 'node:util';
 import type { Instant } from '../../src/base/clock.js';
 import type { Allocator, OfferDecision } from '../../src/offers/allocator/allocator.js';
-import type { Explanation } from '../../src/offers/explain/answer.js';
+import type { IncrementalExplain } from '../../src/offers/explain/answer.js';
 import { Resources } from '../../src/offers/resources/resources.js';
 import { cpuMs, timed } from './allocator/samples.js';
 import { addAgents, addFrameworks, NEVER_MS, newAllocator, parsed } from './allocator/shapes.js';
@@ -115,7 +115,7 @@ function measureAnswers(agents: number, frameworks: number): void {
 }
 
 /** Processor time, ms, as the master slices an answer while the cluster changes. */
-function longestSlice(work: Explanation, now: Instant): number {
+function longestSlice(work: IncrementalExplain, now: Instant): number {
   let longest = 0;
   let isDone = false;
   for (let resumedAt: Instant | undefined; !isDone; resumedAt = now) {

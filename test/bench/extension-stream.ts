@@ -5,8 +5,8 @@
  */
 import { assert } from '../../src/base/assert.js';
 import { encodeEvent } from '../../src/daemon/http/send-message.js';
-import { findThings } from '../../src/daemon/master/core/read/find.js';
-import { type Caller, NOBODY } from '../../src/security/caller.js';
+import { findEntities } from '../../src/daemon/master/core/read/find.js';
+import { type Caller, ANONYMOUS_CALLER } from '../../src/security/caller.js';
 import { createApprover } from '../../src/security/rules/create-approver.js';
 import * as api from '../../src/wire/gen/mesoctl-api.js';
 import type { MessageFormat } from '../../src/wire/media-type.js';
@@ -44,7 +44,7 @@ const teamOf = (i: number): Caller => ({
   roles: [`team-${i % FRAMEWORKS}`],
 });
 
-function watch(driver: Driver, caller = NOBODY): number {
+function watch(driver: Driver, caller = ANONYMOUS_CALLER): number {
   const connectionId = driver.newId();
   driver.sawSnapshotEnd = false;
   const info = { cluster_id: 'c', term: 1, master_info: GENERATED_MASTER_INFO, api_version: 2 };
@@ -108,7 +108,7 @@ function measureFind(driver: Driver): void {
   for (const [what, question] of questions) {
     const samples = Array.from({ length: 20 }, () => {
       const startedMs = cpuMs();
-      findThings(driver.core.view, question);
+      findEntities(driver.core.view, question);
       return cpuMs() - startedMs;
     });
     printSamples(`FIND ${what}`, samples, 'ms');

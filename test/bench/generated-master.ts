@@ -7,11 +7,11 @@ import { seededRandom } from '../../src/base/random.js';
 import { systemClock } from '../../src/base/system/clock.js';
 import { createMasterCore, type MasterCore } from '../../src/daemon/master/core/master-core.js';
 import type { MasterEffect, MasterEvent } from '../../src/daemon/master/core/protocol.js';
-import type { DocumentDesk } from '../../src/daemon/master/documents/document-desk.js';
-import type { MasterSite } from '../../src/daemon/master/http/site.js';
+import type { ResponseCache } from '../../src/daemon/master/documents/document-desk.js';
+import type { MasterHandlerContext } from '../../src/daemon/master/http/site.js';
 import { applyOperation } from '../../src/daemon/master/registry/registry-machine.js';
 import { SandboxFiles } from '../../src/runtime/sandbox/files.js';
-import { NOBODY } from '../../src/security/caller.js';
+import { ANONYMOUS_CALLER } from '../../src/security/caller.js';
 import { ALLOWS_EVERYTHING } from '../../src/security/rules/approver.js';
 import type * as link from '../../src/wire/gen/mesoctl-link.js';
 import type * as mesos from '../../src/wire/gen/mesos.js';
@@ -67,7 +67,7 @@ export class GeneratedMaster {
   }
 
   /** As much of it as the routes that read need. */
-  site(documents: DocumentDesk): MasterSite {
+  site(documents: ResponseCache): MasterHandlerContext {
     return {
       config: { flags: { port: '5050' } },
       clock: systemClock,
@@ -79,7 +79,7 @@ export class GeneratedMaster {
       leader: () => ({ kind: 'leading', term: 1, clusterId: 'bench' }),
       view: () => this.core.view,
       metrics: () => new Map(),
-    } as unknown as MasterSite;
+    } as unknown as MasterHandlerContext;
   }
 
   /** Timers of the next `ms` become due. */
@@ -147,7 +147,7 @@ export class GeneratedMaster {
       connectionId: FIRST_AGENT + agent,
       channel: 1,
       remoteIp: '127.0.0.1',
-      caller: NOBODY,
+      caller: ANONYMOUS_CALLER,
       frame,
     };
   }

@@ -35,7 +35,7 @@ function openStore(directory: string): LogStore {
     newId: () => `id-${++ids}`,
     nowMs: () => performance.now(),
   });
-  store.keepStanding({ kind: 'member', clusterId: 'c' }, { members: [], voters: [], outgoing: [], learners: [] });
+  store.saveBootstrapState({ kind: 'member', clusterId: 'c' }, { members: [], voters: [], outgoing: [], learners: [] });
   store.commit();
   return store;
 }

@@ -43,8 +43,8 @@ function makeTransport(id: string, onMessage: (message: Message) => void): PeerT
       onMessage,
       onBootstrapMessage: () => undefined,
       onDisconnected: (gone) => console.error(`lost ${gone}`),
-      onForeigner: () => undefined,
-      onTrouble: (trouble) => console.error(trouble),
+      onOtherCluster: () => undefined,
+      onConnectionError: (trouble) => console.error(trouble),
     },
   });
   const member = { id, name: id, address: '' };

@@ -5,7 +5,7 @@
  */
 import { seededRandom } from '../../src/base/random.js';
 import { matchInSlices } from '../../src/services/placement/match-offers.js';
-import type { Demand, PassInput, PassResult } from '../../src/services/placement/placement.js';
+import type { PlacementDemand, PlacementInput, PlacementResult } from '../../src/services/placement/placement.js';
 import type { AppSpec, Constraint } from '../../src/services/spec/app-spec.js';
 import { appSpec, demandOf, offerOf, passInput } from '../unit/services/placement/small-cluster.js';
 import { bareStartMs, printHeader, quantile } from './report.js';
@@ -16,11 +16,11 @@ const runs = Number(process.argv[2] ?? 9);
 
 interface Case {
   readonly name: string;
-  readonly demands: readonly Demand[];
-  readonly changes?: Partial<PassInput>;
+  readonly demands: readonly PlacementDemand[];
+  readonly changes?: Partial<PlacementInput>;
 }
 
-function apps(count: number, instances: number, more: (i: number) => Partial<AppSpec> = () => ({})): Demand[] {
+function apps(count: number, instances: number, more: (i: number) => Partial<AppSpec> = () => ({})): PlacementDemand[] {
   return Array.from({ length: count }, (_, i) => {
     const id = `/team-${i % 20}/app-${i}`;
     const ports = [{ port: 10_000 + i, protocol: 'tcp' as const, name: 'http' }];
@@ -45,11 +45,11 @@ interface Run {
   /** Of the whole process: the collector works beside. */
   readonly cpuMs: number;
   readonly longestMs: number;
-  readonly result: PassResult;
+  readonly result: PlacementResult;
 }
 
 /** As whoever has other things to do: a slice ends after SLICE_MS. */
-function run(input: PassInput): Run {
+function run(input: PlacementInput): Run {
   const pass = matchInSlices(input);
   const before = process.cpuUsage();
   const startedAt = performance.now();

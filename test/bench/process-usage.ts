@@ -1,6 +1,6 @@
 /** Memory and processor time of a process, in the units that benchmarks print. */
 import { readFileSync } from 'node:fs';
-import { usageOf as usageInBytes } from '../../src/daemon/emulator/process-usage.js';
+import { readProcessUsage as usageInBytes } from '../../src/daemon/emulator/process-usage.js';
 
 const MEGABYTE = 1024 ** 2;
 

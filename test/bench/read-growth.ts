@@ -8,8 +8,8 @@ import { tmpdir } from 'node:os';
 import { assert } from '../../src/base/assert.js';
 import { systemClock } from '../../src/base/system/clock.js';
 import { encodeEvent } from '../../src/daemon/http/send-message.js';
-import { DocumentDesk, type Write } from '../../src/daemon/master/documents/document-desk.js';
-import { skeletonOf } from '../../src/daemon/master/documents/json-parts.js';
+import { ResponseCache, type RenderFunction } from '../../src/daemon/master/documents/document-desk.js';
+import { jsonTemplateOf } from '../../src/daemon/master/documents/json-parts.js';
 import { wholeMessage } from '../../src/daemon/master/documents/message-parts.js';
 import { snapshotEvent } from '../../src/daemon/master/http/large-reads.js';
 import { describeState } from '../../src/daemon/master/http/legacy-state.js';
@@ -17,7 +17,7 @@ import { writeSummary } from '../../src/daemon/master/http/legacy-summary.js';
 import { MasterMetrics } from '../../src/daemon/master/metrics/master-metrics.js';
 import { Exposition } from '../../src/daemon/metrics/exposition.js';
 import { joinParts } from '../../src/http/body-parts.js';
-import { NOBODY } from '../../src/security/caller.js';
+import { ANONYMOUS_CALLER } from '../../src/security/caller.js';
 import * as api from '../../src/wire/gen/mesoctl-api.js';
 import type { MessageFormat } from '../../src/wire/media-type.js';
 import { GENERATED_MASTER_INFO, GeneratedMaster } from './generated-master.js';
@@ -33,10 +33,10 @@ type Read = () => unknown;
 
 function readsOf(generated: GeneratedMaster): ReadonlyMap<string, Read> {
   const { view } = generated.core;
-  const site = generated.site(new DocumentDesk());
-  const document = (write: Write) => {
+  const site = generated.site(new ResponseCache());
+  const document = (write: RenderFunction) => {
     // Each has its own: some share their pieces.
-    const desk = new DocumentDesk();
+    const desk = new ResponseCache();
     return () => desk.ask('read', write);
   };
   const subscribed = (format: MessageFormat) => {
@@ -46,7 +46,7 @@ function readsOf(generated: GeneratedMaster): ReadonlyMap<string, Read> {
     return async () => joinParts(await ask());
   };
   return new Map<string, Read>([
-    ['/state', document((draft) => draft.fill(skeletonOf(describeState(site))))],
+    ['/state', document((draft) => draft.fill(jsonTemplateOf(describeState(site))))],
     ['/state-summary', document((draft) => writeSummary(site, draft))],
     ['SUBSCRIBE of an operator, protobuf', subscribed('protobuf')],
     ['SUBSCRIBE of an operator, JSON', subscribed('json')],
@@ -64,7 +64,7 @@ function watch(generated: GeneratedMaster): void {
   };
   const connectionId = generated.newId();
   const info = { cluster_id: 'c', term: 1, master_info: GENERATED_MASTER_INFO, api_version: 2 };
-  generated.run({ kind: 'watch', requestId: generated.newId(), connectionId, caller: NOBODY, subscribe: {}, info });
+  generated.run({ kind: 'watch', requestId: generated.newId(), connectionId, caller: ANONYMOUS_CALLER, subscribe: {}, info });
   assert(last !== undefined, 'the snapshot ends');
   generated.run({ kind: 'watch-closed', connectionId });
 }

@@ -8,12 +8,12 @@ import { assert } from '../../src/base/assert.js';
 import { merged } from '../../src/base/merged.js';
 import { seededRandom } from '../../src/base/random.js';
 import { isRejection, type Rejection } from '../../src/base/rejection.js';
-import { LOT } from '../../src/daemon/link/registration-line.js';
+import { BATCH_LIMIT } from '../../src/daemon/link/registration-line.js';
 import { createMasterCore } from '../../src/daemon/master/core/master-core.js';
 import type { MasterEvent } from '../../src/daemon/master/core/protocol.js';
 import { decodeRegistryState } from '../../src/daemon/master/registry/registry-codec.js';
 import { applyOperation } from '../../src/daemon/master/registry/registry-machine.js';
-import { NOBODY } from '../../src/security/caller.js';
+import { ANONYMOUS_CALLER } from '../../src/security/caller.js';
 import { ALLOWS_EVERYTHING } from '../../src/security/rules/approver.js';
 import { decodeProtobuf, encodeProtobuf } from '../../src/wire/codec.js';
 import * as link from '../../src/wire/gen/mesoctl-link.js';
@@ -73,12 +73,12 @@ function read<T extends object>(decoded: T | Rejection): T {
 
 function subscription(framework_info: mesos.FrameworkInfo, id: number): MasterEvent {
   const call = { type: 'SUBSCRIBE', framework_id: framework_info.id, subscribe: { framework_info } } as const;
-  return { kind: 'scheduler-subscribe', requestId: id, connectionId: -1 - id, streamId: `${id}`, caller: NOBODY, call };
+  return { kind: 'scheduler-subscribe', requestId: id, connectionId: -1 - id, streamId: `${id}`, caller: ANONYMOUS_CALLER, call };
 }
 
 function frameEvent(bytes: Uint8Array, connectionId: number): MasterEvent {
   const { agent: frame = ENVELOPE } = read(decodeProtobuf(link.LinkRecord, bytes));
-  return { kind: 'agent-frame', connectionId, channel: 1, remoteIp: '10.0.0.1', caller: NOBODY, frame };
+  return { kind: 'agent-frame', connectionId, channel: 1, remoteIp: '10.0.0.1', caller: ANONYMOUS_CALLER, frame };
 }
 
 /** By the name of the figure, ms. */
@@ -106,8 +106,8 @@ function failOver(stored: Uint8Array, reports: readonly Uint8Array[]): Record<st
   };
   step([{ kind: 'elected', term: ENVELOPE.term, registry: read(decodeRegistryState(stored)) }]);
   step(frameworks.map(subscription));
-  for (let from = 0; from < reports.length; from += LOT.count)
-    step(reports.slice(from, from + LOT.count).map((bytes, at) => frameEvent(bytes, from + at)));
+  for (let from = 0; from < reports.length; from += BATCH_LIMIT.count)
+    step(reports.slice(from, from + BATCH_LIMIT.count).map((bytes, at) => frameEvent(bytes, from + at)));
   const allBackMs = now().monotonicMs;
   const tasks = [...core.view.frameworks.values()].reduce((sum, framework) => sum + framework.tasks.size, 0);
   assert(tasks === reports.length * TASKS && core.view.recoveredAgents.size === 0, 'all are back with their tasks');

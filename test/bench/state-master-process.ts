@@ -5,8 +5,8 @@
 import { readFileSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
-import { DocumentDesk } from '../../src/daemon/master/documents/document-desk.js';
-import { skeletonOf } from '../../src/daemon/master/documents/json-parts.js';
+import { ResponseCache } from '../../src/daemon/master/documents/document-desk.js';
+import { jsonTemplateOf } from '../../src/daemon/master/documents/json-parts.js';
 import { describeState } from '../../src/daemon/master/http/legacy-state.js';
 import { addMasterRoutes } from '../../src/daemon/master/http/routes.js';
 import { joinParts } from '../../src/http/body-parts.js';
@@ -40,7 +40,7 @@ const [agents = 100, tasks = 1_000, frameworks = 5, changes = 0] = process.argv.
 
 const generated = new GeneratedMaster({ agents, tasks, frameworks });
 generated.fill();
-const documents = new DocumentDesk();
+const documents = new ResponseCache();
 const site = generated.site(documents);
 
 let changed = 0;
@@ -103,7 +103,7 @@ async function answer(question: Question): Promise<Measured> {
   isChanging ||= question === 'change';
   if (question === 'end' || question === 'collect' || question === 'change') return measured();
   const pieces =
-    question === 'join' ? await documents.ask('join', (draft) => draft.fill(skeletonOf(describeState(site)))) : [];
+    question === 'join' ? await documents.ask('join', (draft) => draft.fill(jsonTemplateOf(describeState(site)))) : [];
   await begin();
   longestTurnMs = 0;
   watchTurns(mainThreadMs());

@@ -11,7 +11,7 @@ import { systemClock } from '../../src/base/system/clock.js';
 import type { Logger } from '../../src/base/system/logger.js';
 import { LinkAcceptor } from '../../src/daemon/link/link-acceptor.js';
 import { LINK_UPGRADE_PROTOCOL } from '../../src/daemon/link/link-protocol.js';
-import { OPEN } from '../../src/http/access.js';
+import { PUBLIC_ACCESS } from '../../src/http/access.js';
 import { createHostGuard } from '../../src/http/host-guard.js';
 import { Router } from '../../src/http/router.js';
 import { HttpServer } from '../../src/http/server.js';
@@ -66,13 +66,13 @@ async function serveMaster(identity: NodeIdentity | undefined): Promise<Started>
   });
   const server = new HttpServer({
     router: new Router([]).add('/health', {
-      access: OPEN,
+      access: PUBLIC_ACCESS,
       methods: ['GET'],
       handle: (exchange) => exchange.send({ status: 200 }),
     }),
     hostGuard: createHostGuard([]),
     logger: silent,
-    upgrades: new Map([[LINK_UPGRADE_PROTOCOL, { access: OPEN, take: links.upgrade }]]),
+    upgrades: new Map([[LINK_UPGRADE_PROTOCOL, { access: PUBLIC_ACCESS, take: links.upgrade }]]),
     secure: identity && { keys: new KeyRing(identity), plain: 'refused' },
   });
   const { port } = await server.listen({ ip: '127.0.0.1', port: 0 });

@@ -12,7 +12,7 @@ import { fileURLToPath } from 'node:url';
 import { seededRandom } from '../../src/base/random.js';
 import { systemClock } from '../../src/base/system/clock.js';
 import { LinkClient } from '../../src/daemon/link/link-client.js';
-import { dial, dialHttp, keptConnections } from '../../src/net/dial.js';
+import { dial, dialHttp, createConnectionPool } from '../../src/net/dial.js';
 import type { Trust } from '../../src/net/trust.js';
 import { identityOf, newAuthority, ringOf } from '../harness/identities.js';
 import { usageOf } from './process-usage.js';
@@ -140,7 +140,7 @@ for (let round = 0; round < rounds; round++)
   for (const way of WAYS) {
     const own = way === 'plain' ? undefined : trust;
     const server = await Server.start(way);
-    const kept = keptConnections(KEPT, own);
+    const kept = createConnectionPool(KEPT, own);
     note(way, 'kept', await costOf(server, requests, () => get(server.port, kept, undefined)));
     kept.destroy();
     note(way, 'own', await costOf(server, requests / 10, () => get(server.port, undefined, own)));

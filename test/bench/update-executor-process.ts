@@ -9,7 +9,7 @@ import { assert, present } from '../../src/base/assert.js';
 import { randomUuidBytes } from '../../src/base/random.js';
 import { isRejection } from '../../src/base/rejection.js';
 import { createBufferedRandom } from '../../src/base/system/random.js';
-import { CallPipe } from '../../src/client/call-pipe.js';
+import { CallPipeline } from '../../src/client/call-pipe.js';
 import { parseAddresses } from '../../src/net/address.js';
 import { decodeProtobuf, encodeProtobuf } from '../../src/wire/codec.js';
 import * as executor from '../../src/wire/gen/executor.js';
@@ -28,7 +28,7 @@ const executor_id = { value: variable('MESOS_EXECUTOR_ID') };
 const endpoint = variable('MESOS_AGENT_ENDPOINT');
 const addresses = parseAddresses(endpoint);
 assert(!isRejection(addresses), 'the agent has an address');
-const pipe = new CallPipe({
+const pipe = new CallPipeline({
   address: present(addresses[0], 'the agent has an address'),
   connectTimeoutMs: TIMEOUT_MS,
   responseTimeoutMs: TIMEOUT_MS,

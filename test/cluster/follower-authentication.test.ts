@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { startMaster } from '../../src/daemon/master/main.js';
-import { writeClusterFile } from '../../src/daemon/security/cluster-file.js';
-import { createAuthority } from '../../src/security/certificates/certificate.js';
+import { writeSecurityFile } from '../../src/daemon/security/cluster-file.js';
+import { createCertificateAuthority } from '../../src/security/certificates/certificate.js';
 import { ask, JSON_TYPE, masterConfig } from '../e2e/bad-input-fixture.js';
 import { SecuredAddress } from '../e2e/secured-fixture.js';
 import { freePorts } from '../harness/cluster.mjs';
@@ -51,9 +51,9 @@ test('a follower requires credentials before it redirects to the leader', async 
 
 test('a browser can sign in at the leader and at a follower, and both accept its session', async () => {
   const [one = 0, two = 0] = await freePorts(2);
-  const authority = createAuthority({ nowMs: Date.now() });
+  const authority = createCertificateAuthority({ nowMs: Date.now() });
   const securityFile = join(scratch, 'cluster.pem');
-  writeClusterFile(securityFile, { authority, authorities: [authority.certificate] });
+  writeSecurityFile(securityFile, { authority, authorities: [authority.certificate] });
   const peers = [
     { name: 'm1', address: `127.0.0.1:${one}` },
     { name: 'm2', address: `127.0.0.1:${two}` },

@@ -13,12 +13,12 @@ import { systemClock } from '../../src/base/system/clock.js';
 import { LinkClient } from '../../src/daemon/link/link-client.js';
 import { type MasterHandle, startMaster } from '../../src/daemon/master/main.js';
 import { AgentKeys } from '../../src/daemon/security/agent-keys.js';
-import { writeClusterFile } from '../../src/daemon/security/cluster-file.js';
+import { writeSecurityFile } from '../../src/daemon/security/cluster-file.js';
 import { dialHttp } from '../../src/net/dial.js';
 import { KeyRing } from '../../src/net/key-ring.js';
 import type { Trust } from '../../src/net/trust.js';
-import { createAuthority, publicKeyOf } from '../../src/security/certificates/certificate.js';
-import { nameIn } from '../../src/security/certificates/verify-node.js';
+import { createCertificateAuthority, publicKeyOf } from '../../src/security/certificates/certificate.js';
+import { unverifiedNodeName } from '../../src/security/certificates/verify-node.js';
 import type { NodeIdentity } from '../../src/security/identity.js';
 import type * as api from '../../src/wire/gen/mesoctl-api.js';
 import { masterConfig } from '../e2e/bad-input-fixture.js';
@@ -34,7 +34,7 @@ const AGENTS = 10;
 const scratch = mkdtempSync(join(tmpdir(), 'mesoctl-nodes-'));
 const ends = new AbortController();
 setMaxListeners(0, ends.signal);
-const authority = createAuthority({ nowMs: Date.now() });
+const authority = createCertificateAuthority({ nowMs: Date.now() });
 const masters: MasterHandle[] = [];
 const agents: Agent[] = [];
 let token = '';
@@ -130,7 +130,7 @@ async function serialOf(address: string): Promise<string> {
 
 beforeAll(async () => {
   const securityFile = join(scratch, 'cluster.pem');
-  writeClusterFile(securityFile, { authority, authorities: [authority.certificate] });
+  writeSecurityFile(securityFile, { authority, authorities: [authority.certificate] });
   const ports = await freePorts(NAMES.length);
   const peers = NAMES.map((name, at) => ({ name, address: `127.0.0.1:${ports[at]}` }));
   const start = (name: string, at: number) => {
@@ -198,7 +198,7 @@ it('another authority ends no stream, and then the old one counts no more', asyn
 it('a revoked agent is cut off at once, and gets no other certificate', async () => {
   const agent = present(agents[0], 'ten agents');
   const { certificate, key } = agent.identity;
-  const node = present(nameIn(new X509Certificate(certificate)), 'a node').id;
+  const node = present(unverifiedNodeName(new X509Certificate(certificate)), 'a node').id;
   await administer({ type: 'REVOKE_NODE', revoke_node: { node } });
   // The agent answers pings, so only the revocation can close its link.
   await until('the end of its link', () => agent.losses.length > 0);

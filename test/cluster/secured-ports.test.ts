@@ -13,7 +13,7 @@ import { LINK_PATH, LINK_UPGRADE_PROTOCOL } from '../../src/daemon/link/link-pro
 import { readKeys } from '../../src/daemon/security/key-files.js';
 import { splitAddress } from '../../src/net/address.js';
 import { KeyRing } from '../../src/net/key-ring.js';
-import type { Authority } from '../../src/security/certificates/certificate.js';
+import type { CertificateAuthority } from '../../src/security/certificates/certificate.js';
 import type { NodeIdentity } from '../../src/security/identity.js';
 import type * as link from '../../src/wire/gen/mesoctl-link.js';
 import { startMaster, startAgent as startRealAgent } from '../harness/cluster.mjs';
@@ -24,7 +24,7 @@ import { silentLogger, until } from '../unit/http/fixture.js';
 const WITH_TLS = ['--security', 'required'];
 
 let master: Awaited<ReturnType<typeof startMaster>>;
-let authority: Authority;
+let authority: CertificateAuthority;
 const clients: LinkClient[] = [];
 
 beforeAll(async () => {

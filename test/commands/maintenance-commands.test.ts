@@ -1,7 +1,7 @@
 /** `mesoctl maintenance` by the built command against a real master and agent: a window, an answer, a machine down and up again. */
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { accountName } from '../../src/base/system/account.js';
+import { currentUserName } from '../../src/base/system/account.js';
 import { type CliResult, CommandHost } from '../e2e/cli-process.js';
 import { scalars, TestScheduler } from '../harness/api.mjs';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
@@ -29,7 +29,7 @@ beforeAll(async () => {
     agent: { resources: 'cpus:4;mem:2048', args: ['--hostname', 'node-1.example'] },
   });
   shop = await TestScheduler.subscribe(cluster.master.url, {
-    user: accountName(),
+    user: currentUserName(),
     name: 'shop',
     roles: ['web'],
     capabilities: [{ type: 'MULTI_ROLE' }],

@@ -3,7 +3,7 @@ import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { DRIVERS } from '../../src/cli/migrate/framework-uses.js';
+import { SCHEDULER_DRIVER_SUPPORT } from '../../src/cli/migrate/framework-uses.js';
 import { CommandHost } from '../e2e/cli-process.js';
 import { type Command, makeScratch, paste, startOld } from '../e2e/migrate-fixture.js';
 import { type Cluster, freePorts, startCluster, untilAgentsActive } from '../harness/cluster.mjs';
@@ -94,7 +94,7 @@ describe('migrate check of a mesoctl cluster', () => {
     expect([
       await isTaken(`${ours.master.url}/master`, 'RegisterFrameworkMessage'),
       await isTaken(`${ours.agents[0]?.url}/slave(1)`, 'RegisterExecutorMessage'),
-    ]).toEqual([DRIVERS.libmesos.verdict === 'works', true]);
+    ]).toEqual([SCHEDULER_DRIVER_SUPPORT.libmesos.verdict === 'works', true]);
   });
 });
 

@@ -1,7 +1,7 @@
 /** One fact is one number, wherever it stands: the command line, the snapshot of `top`, the metrics, a page of the web UI. */
 
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { accountName } from '../../src/base/system/account.js';
+import { currentUserName } from '../../src/base/system/account.js';
 import { CommandHost } from '../e2e/cli-process.js';
 import { TestScheduler } from '../harness/api.mjs';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
@@ -45,7 +45,7 @@ async function json<T>(...args: readonly string[]): Promise<T> {
 beforeAll(async () => {
   cluster = await startCluster({ agents: 1 });
   scheduler = await TestScheduler.subscribe(cluster.master.url, {
-    user: accountName(),
+    user: currentUserName(),
     name: 'shop',
     roles: ['web'],
     failover_timeout: 600,

@@ -1,7 +1,7 @@
 /** `mesoctl quota` by the built command against a real master: what it prints, its JSON, its errors. */
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { accountName } from '../../src/base/system/account.js';
+import { currentUserName } from '../../src/base/system/account.js';
 import { type CliResult, CommandHost } from '../e2e/cli-process.js';
 import { scalars, TestScheduler } from '../harness/api.mjs';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
@@ -29,7 +29,7 @@ beforeAll(async () => {
     agent: { resources: 'cpus:4;mem:2048' },
   });
   web = await TestScheduler.subscribe(cluster.master.url, {
-    user: accountName(),
+    user: currentUserName(),
     name: 'web',
     roles: ['eng/web'],
     capabilities: [{ type: 'MULTI_ROLE' }],

@@ -6,7 +6,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { accountName } from '../../src/base/system/account.js';
+import { currentUserName } from '../../src/base/system/account.js';
 import { mesoctl } from '../e2e/cli-process.js';
 import { type OperatorCluster, startOperatorCluster } from '../e2e/operator-fixture.js';
 import { mesoctlPath, until } from '../harness/process.mjs';
@@ -42,8 +42,8 @@ describe('task files', () => {
     const { status, stdout } = await lab.run('task', 'files', 'files.1', 'out');
     expect(status).toBe(0);
     expect(stdout).toMatch(/^MODE +USER +SIZE +AGE +PATH\n/);
-    expect(stdout).toMatch(new RegExp(`\\n-rw-r--r-- +${accountName()} +2\\.9M +\\S+ +out/data\\.bin\\n`));
-    expect(stdout).toMatch(new RegExp(`\\ndrwxr-xr-x +${accountName()} +- +\\S+ +out/deep/\\n`));
+    expect(stdout).toMatch(new RegExp(`\\n-rw-r--r-- +${currentUserName()} +2\\.9M +\\S+ +out/data\\.bin\\n`));
+    expect(stdout).toMatch(new RegExp(`\\ndrwxr-xr-x +${currentUserName()} +- +\\S+ +out/deep/\\n`));
     expect(stdout).not.toContain('\u001b');
     const all = (await lab.json('task', 'files', 'files.1', '-r')) as { path: string; kind: string }[];
     expect(schemaErrors('task-files', all)).toEqual([]);

@@ -3,11 +3,11 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { judgeIsolators, readMachineFacts } from '../../src/runtime/isolators/requirements.js';
+import { evaluateIsolators, probeIsolationSupport } from '../../src/runtime/isolators/requirements.js';
 import { Framework } from '../e2e/agent-fixture.js';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 
-const findings = judgeIsolators(await readMachineFacts());
+const findings = evaluateIsolators(await probeIsolationSupport());
 const lack = findings.find(({ isolator }) => isolator === 'cgroups/devices')?.missing;
 // The prerequisites of the tier cannot express that the kernel must support device filters for cgroups.
 const canRun = lack === undefined;

@@ -7,7 +7,7 @@ import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { openAgent } from '../../src/client/agent-place.js';
+import { createAgentClient } from '../../src/client/agent-place.js';
 import { OperatorClient } from '../../src/client/operator-client.js';
 import type { Level } from '../../src/wire/gen/mesoctl-security.js';
 import { CliRun, CommandHost } from '../e2e/cli-process.js';
@@ -202,7 +202,7 @@ function reach(name: string) {
   };
   const cluster = new OperatorClient({ masters: master.address, access });
   const [host = '', port] = agent.address.split(':');
-  return { cluster, agent: openAgent(cluster, { agentId, host, port: Number(port) }) };
+  return { cluster, agent: createAgentClient(cluster, { agentId, host, port: Number(port) }) };
 }
 
 function ask(name: string, path: string, options: { method?: string; headers?: Env; body?: string } = {}) {

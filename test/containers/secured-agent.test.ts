@@ -8,8 +8,8 @@ import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Access, type mesos, takeScalars } from '../../src/client/index.js';
 import { readKeys, writeKeys } from '../../src/daemon/security/key-files.js';
-import { issue, publicKeyOf } from '../../src/security/certificates/certificate.js';
-import { nameIn } from '../../src/security/certificates/verify-node.js';
+import { issueNodeCertificate, publicKeyOf } from '../../src/security/certificates/certificate.js';
+import { unverifiedNodeName } from '../../src/security/certificates/verify-node.js';
 import { present } from '../e2e/agent-fixture.js';
 import { SdkScheduler } from '../e2e/sdk-scheduler.js';
 import { cleanEnvironment, type Daemon } from '../harness/cluster.mjs';
@@ -49,10 +49,10 @@ describe('on a secured agent', () => {
   /** As after a year in which it was off. Its token has ended as well: a unit file may name it for ever. */
   async function letCertificateEnd({ workDir }: Daemon): Promise<void> {
     const keys = present(readKeys(workDir));
-    const node = present(nameIn(new X509Certificate(keys.certificate)));
+    const node = present(unverifiedNodeName(new X509Certificate(keys.certificate)));
     const authority = present(readKeys(cluster.master.workDir)?.authority);
     const nowMs = Date.now() - 400 * 86_400_000;
-    const certificate = issue({ authority, publicKey: publicKeyOf(keys.key), node, names: [], nowMs, days: 365 });
+    const certificate = issueNodeCertificate({ authority, publicKey: publicKeyOf(keys.key), node, names: [], nowMs, days: 365 });
     await writeKeys(workDir, { ...keys, certificate });
     const create_token = { join: 'AGENT' as const, ttl_seconds: 0.001 };
     const { created_token } = await cluster.administer({ type: 'CREATE_TOKEN', create_token });

@@ -1,7 +1,7 @@
 /** The web UI's end of a master on a real cluster, always through a master that does not lead: what a laptop sees that reaches one master only. */
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import type { Link, LivePart } from '../../src/views/web/live/link.js';
-import { DOWNLOAD_PATH, type PartRequest } from '../../src/views/web/protocol.js';
+import type { MasterConnection, SubscriptionHandle } from '../../src/views/web/live/link.js';
+import { DOWNLOAD_PATH, type SubscriptionRequest } from '../../src/views/web/protocol.js';
 import { CliRun } from '../e2e/cli-process.js';
 import { type Cluster, type Daemon, startCluster } from '../harness/cluster.mjs';
 import { connectTab } from '../harness/tab-link.js';
@@ -11,10 +11,10 @@ const soon = { timeout: 60_000, interval: 50 };
 describe('a tab of a follower', () => {
   let cluster: Cluster;
   let follower: Daemon;
-  let link: Link;
+  let link: MasterConnection;
   let task: string;
 
-  const open = <Request extends PartRequest>(request: Request): LivePart<Request> =>
+  const open = <Request extends SubscriptionRequest>(request: Request): SubscriptionHandle<Request> =>
     link.open(request, () => undefined);
 
   beforeAll(async () => {

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Logger } from '../../src/base/system/logger.js';
 import type { ContainerTermination } from '../../src/runtime/containerizer.js';
-import { Execs } from '../../src/runtime/docker/exec/execs.js';
+import { DockerExecManager } from '../../src/runtime/docker/exec/execs.js';
 import { ContainerOutput } from '../../src/runtime/docker/output/container-output.js';
 import { ContainerPorts } from '../../src/runtime/docker/ports/container-ports.js';
 import { TaskStreams } from '../../src/runtime/docker/streams/task-streams.js';
@@ -49,7 +49,7 @@ describe('a container whose engine starts again', () => {
     // It is made with the first output.
     const lines = () => (existsSync(path) ? readFileSync(path, 'utf8').split('\n').slice(0, -1).map(Number) : []);
     const ends: ContainerTermination[] = [];
-    const execs = new Execs({
+    const execs = new DockerExecManager({
       engine: client,
       clock,
       events: { onTerminated: (end) => void ends.push(end) },

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'vitest';
 import { isRejection } from '../../src/base/rejection.js';
 import { createMasterInfo } from '../../src/daemon/master/identity.js';
-import { Announcement, type Standing } from '../../src/daemon/master/zookeeper/announcement.js';
+import { Announcement, type AnnouncementStatus } from '../../src/daemon/master/zookeeper/announcement.js';
 import { parseAddresses } from '../../src/net/address.js';
 import { until } from '../harness/process.mjs';
 import { ZooKeeperServer } from '../harness/zookeeper.js';
@@ -20,7 +20,7 @@ function announce(context: TestContext, hosts: string, path: string, term: numbe
   const servers = parseAddresses(hosts);
   assert(!isRejection(servers));
   const address = { ip: '127.0.0.1', hostname: 'm', port: 5000 + term };
-  const standings: Standing[] = [];
+  const standings: AnnouncementStatus[] = [];
   const announcement = new Announcement({
     url: { servers, path, shown: path },
     sessionTimeoutMs: 600_000,
@@ -31,7 +31,7 @@ function announce(context: TestContext, hosts: string, path: string, term: numbe
   let seen = 0;
   /** Waits for the next report that is so. */
   const reports = async (isAnnounced: boolean, problem = /^$/) => {
-    const isSo = (one: Standing, at: number) =>
+    const isSo = (one: AnnouncementStatus, at: number) =>
       at >= seen && one.isAnnounced === isAnnounced && problem.test(one.problem ?? '');
     await until(`term ${term} reports ${problem}`, () => standings.some(isSo), {
       explain: () => JSON.stringify(standings),

@@ -2,7 +2,7 @@
 // some that it refuses, and reads back what became of each.
 
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { accountName } from '../../src/base/system/account.js';
+import { currentUserName } from '../../src/base/system/account.js';
 import { type Json, postJson, scalars, TestScheduler } from '../harness/api.mjs';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
@@ -17,7 +17,7 @@ let scheduler: TestScheduler;
 beforeAll(async () => {
   cluster = await startCluster({ agents: 1, agent: { resources: 'cpus:2;mem:512' } });
   scheduler = await TestScheduler.subscribe(cluster.master.url, {
-    user: accountName(),
+    user: currentUserName(),
     name: 'clumsy',
     failover_timeout: 60,
   });

@@ -6,7 +6,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { accountName } from '../../src/base/system/account.js';
+import { currentUserName } from '../../src/base/system/account.js';
 import { scalars, TestScheduler } from '../harness/api.mjs';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
@@ -46,7 +46,7 @@ export async function startOperatorCluster({ agents = 2 } = {}): Promise<Operato
   const commands = new CommandHost();
   const run = (...args: string[]) => commands.run(args, env);
   const shop = await TestScheduler.subscribe(cluster.master.url, {
-    user: accountName(),
+    user: currentUserName(),
     name: 'shop',
     roles: ['web'],
     failover_timeout: 60,
@@ -89,7 +89,7 @@ export async function startOperatorCluster({ agents = 2 } = {}): Promise<Operato
   await shop.runToEnd('bad.1');
   await rest();
   const jobs = await TestScheduler.subscribe(cluster.master.url, {
-    user: accountName(),
+    user: currentUserName(),
     name: 'jobs',
     roles: ['batch'],
     failover_timeout: 60,

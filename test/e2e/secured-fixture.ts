@@ -4,7 +4,7 @@ import { OperatorClient } from '../../src/client/operator-client.js';
 import type { MasterHandle } from '../../src/daemon/master/main.js';
 import { readKeys } from '../../src/daemon/security/key-files.js';
 import { dialHttp } from '../../src/net/dial.js';
-import { issueTicket, MASTERS } from '../../src/security/tickets/tickets.js';
+import { issueTicket, MASTERS_AUDIENCE } from '../../src/security/tickets/tickets.js';
 
 export interface Reply {
   readonly status: number;
@@ -48,7 +48,7 @@ export class SecuredAddress {
   async admin(): Promise<OperatorClient> {
     const keys = this.#keys;
     const root = { proof: 'ticket', principal: 'root', level: 'admin', isRoot: true } as const;
-    const { ticket } = await issueTicket(root, { audience: MASTERS, identity: keys, nowMs: Date.now() });
+    const { ticket } = await issueTicket(root, { audience: MASTERS_AUDIENCE, identity: keys, nowMs: Date.now() });
     const access = { authorities: keys.authorities, authorization: () => `Bearer ${ticket}` };
     return new OperatorClient({ masters: this.address, access });
   }

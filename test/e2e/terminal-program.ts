@@ -4,13 +4,13 @@
  */
 import { writeFileSync } from 'node:fs';
 import { diffFrame } from '../../src/views/tui/diff-frame.js';
-import { systemSchedule } from '../../src/views/tui/schedule.js';
+import { systemTuiTimers } from '../../src/views/tui/schedule.js';
 import { type Terminal, withTerminal } from '../../src/views/tui/terminal.js';
 
 const lines: string[] = ['ready'];
 
 try {
-  const ending = await withTerminal(process, systemSchedule, (terminal) => {
+  const ending = await withTerminal(process, systemTuiTimers, (terminal) => {
     const paint = () => {
       const size = `${terminal.columns}x${terminal.rows}`;
       terminal.output.write(diffFrame(undefined, [size, ...lines.slice(-10)]));

@@ -1,12 +1,12 @@
 /** Tabs of the web UI over a generated cluster: socket, thread, model and link together. */
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { Link } from '../../src/views/web/live/link.js';
+import { MasterConnection } from '../../src/views/web/live/link.js';
 import { connectByFetch } from '../../src/views/web/live/stream-wire.js';
 import { connectTab } from '../harness/tab-link.js';
 import { startWebCluster, type WebCluster } from '../harness/web-cluster.js';
 
 let cluster: WebCluster;
-let link: Link;
+let link: MasterConnection;
 
 beforeAll(async () => {
   cluster = await startWebCluster({ agents: 20, tasks: 300, eventsPerSecond: 50 });
@@ -95,7 +95,7 @@ test('tasks write and use something', async () => {
 });
 
 test('without a WebSocket it is the same', async () => {
-  const other = new Link((events) => connectByFetch(`http://127.0.0.1:${cluster.port}`, events));
+  const other = new MasterConnection((events) => connectByFetch(`http://127.0.0.1:${cluster.port}`, events));
   const totals = other.open({ part: 'totals' }, () => undefined);
   await vi.waitFor(() => expect(totals.value?.agentCount).toBe(20), soon);
   const before = totals.value;

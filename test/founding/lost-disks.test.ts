@@ -6,7 +6,7 @@
  */
 import { createServer, type Server } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Slots } from '../../src/base/system/slots.js';
+import { Semaphore } from '../../src/base/system/slots.js';
 import { isLong } from '../harness/long.js';
 import { CASES } from './cases.js';
 import { Site } from './site.js';
@@ -31,7 +31,7 @@ async function claimAddresses(): Promise<{ readonly prefix: string; readonly loc
   throw new Error('No range of loopback addresses is free. Is a master listening on 0.0.0.0:5050?');
 }
 
-const slots = new Slots(CONCURRENT_CASES);
+const slots = new Semaphore(CONCURRENT_CASES);
 /** By test title. */
 const sites = new Map<string, Site>();
 let addresses: Awaited<ReturnType<typeof claimAddresses>>;

@@ -19,7 +19,7 @@ import {
 import { type IncomingMessage, type OutgoingHttpHeaders, request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { EngineClient } from '../../src/runtime/docker/engine/engine-client.js';
+import { DockerEngineClient } from '../../src/runtime/docker/engine/engine-client.js';
 import type { FakeHost } from './fake-host.js';
 import { cgroupMount, until } from './process.mjs';
 
@@ -48,7 +48,7 @@ export class DockerEngine {
   readonly image = 'test:latest';
   readonly directory = mkdtempSync(join(tmpdir(), 'mesoctl-docker-'));
   readonly socketPath = join(this.directory, 'docker.sock');
-  readonly client = new EngineClient({ socket: this.socketPath });
+  readonly client = new DockerEngineClient({ socket: this.socketPath });
   readonly #host: Pick<FakeHost, 'start'>;
   readonly #cgroup = join(cgroupMount() ?? '', basename(this.directory));
   #holder: ChildProcess | undefined;

@@ -2,7 +2,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { appFilter, compareApps } from '../../src/services/client/app-order.js';
-import type { AppReport, FirstApps, JobReport, ProblemsReport } from '../../src/services/http/reports.js';
+import type { AppReport, AppListPage, JobReport, ProblemsReport } from '../../src/services/http/reports.js';
 import { readApp } from '../../src/services/spec/read-app.js';
 import { readJob } from '../../src/services/spec/read-job.js';
 import { isSpecErrors } from '../../src/services/spec/spec-errors.js';
@@ -51,7 +51,7 @@ export class FakeServices {
     }
   }
 
-  #first(query: URLSearchParams): FirstApps {
+  #first(query: URLSearchParams): AppListPage {
     const all = [...this.apps.values()];
     const fitting = all.filter(appFilter(query.get('text') ?? '')).sort(compareApps);
     return {

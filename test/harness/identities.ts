@@ -1,11 +1,11 @@
 /** Identities of nodes for tests: one authority, and certificates of it or of another one. */
 import { randomUUID } from 'node:crypto';
 import { KeyRing } from '../../src/net/key-ring.js';
-import { type Authority, createAuthority, createKey, issue } from '../../src/security/certificates/certificate.js';
+import { type CertificateAuthority, createCertificateAuthority, createKey, issueNodeCertificate } from '../../src/security/certificates/certificate.js';
 import type { NodeIdentity, NodeRole } from '../../src/security/identity.js';
 
-export function newAuthority(): Authority {
-  return createAuthority({ nowMs: Date.now() });
+export function newAuthority(): CertificateAuthority {
+  return createCertificateAuthority({ nowMs: Date.now() });
 }
 
 export interface IdentityOptions {
@@ -17,12 +17,12 @@ export interface IdentityOptions {
 }
 
 export function identityOf(
-  authority: Authority,
+  authority: CertificateAuthority,
   role: NodeRole,
   { id = randomUUID(), days = 1, authorities = [authority.certificate] }: IdentityOptions = {},
 ): NodeIdentity {
   const { key, publicKey } = createKey();
-  const certificate = issue({
+  const certificate = issueNodeCertificate({
     authority,
     publicKey,
     node: { role, id },
@@ -33,6 +33,6 @@ export function identityOf(
   return { certificate, key, authorities };
 }
 
-export function ringOf(authority: Authority, role: NodeRole, options?: IdentityOptions): KeyRing {
+export function ringOf(authority: CertificateAuthority, role: NodeRole, options?: IdentityOptions): KeyRing {
   return new KeyRing(identityOf(authority, role, options));
 }

@@ -1,14 +1,14 @@
 /** Records without a log: of a cluster of one master that always leads. */
 import type { RegistryResult } from '../../src/daemon/master/core/protocol.js';
 import {
-  type RecordBook,
+  type RecordStore,
   type RecordKind,
-  RecordShelf,
+  RecordCache,
   type RecordValue,
 } from '../../src/daemon/master/registry/record-book.js';
 import { changeRecords } from '../../src/daemon/master/registry/record-operations.js';
 
-export class MemoryRecordBook extends RecordShelf implements RecordBook {
+export class MemoryRecordBook extends RecordCache implements RecordStore {
   async change(changes: readonly RecordValue[], expected: readonly RecordValue[] = []): Promise<RegistryResult> {
     // As with a log: others may be faster.
     await Promise.resolve();

@@ -4,11 +4,11 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Access, bearer, OperatorClient } from '../../src/client/index.js';
-import { writeClusterFile } from '../../src/daemon/security/cluster-file.js';
+import { writeSecurityFile } from '../../src/daemon/security/cluster-file.js';
 import { dialHttp } from '../../src/net/dial.js';
 import type { Caller } from '../../src/security/caller.js';
 import type { NodeRole } from '../../src/security/identity.js';
-import { issueTicket, MASTERS } from '../../src/security/tickets/tickets.js';
+import { issueTicket, MASTERS_AUDIENCE } from '../../src/security/tickets/tickets.js';
 import type * as api from '../../src/wire/gen/mesoctl-api.js';
 import type { SetUser } from '../../src/wire/gen/mesoctl-security.js';
 import { type Cluster, type Daemon, startCluster } from './cluster.mjs';
@@ -77,7 +77,7 @@ export class SecuredCluster {
   /** As a ticket for the masters, or for the agent of that id, says it. */
   async ticket(
     caller: Omit<Caller, 'proof'>,
-    audience = MASTERS,
+    audience = MASTERS_AUDIENCE,
     { nowMs = Date.now(), signer = this.master }: { nowMs?: number; signer?: Daemon } = {},
   ): Promise<string> {
     const identity = { certificate: keyFile(signer, 'node.pem'), key: keyFile(signer, 'node.key') };
@@ -140,7 +140,7 @@ async function found(masters: number, args: readonly string[]): Promise<Cluster>
   const folder = mkdtempSync(join(tmpdir(), 'mesoctl-authority-'));
   const [file, authority] = [join(folder, 'cluster.pem'), newAuthority()];
   try {
-    writeClusterFile(file, { authority, authorities: [authority.certificate] });
+    writeSecurityFile(file, { authority, authorities: [authority.certificate] });
     return await startCluster({ agents: 0, masters, master: { args: [...args, '--security-file', file] } });
   } finally {
     rmSync(folder, { recursive: true });

@@ -1,12 +1,12 @@
 /** The web UI of a master, without the master. */
 import pino from 'pino';
 import { systemClock } from '../../src/base/system/clock.js';
-import { Doorman } from '../../src/daemon/master/callers/doorman.js';
+import { MasterAuthenticator } from '../../src/daemon/master/callers/doorman.js';
 import { addSignInRoutes } from '../../src/daemon/master/http/sign-in.js';
 import { addWebUi } from '../../src/daemon/master/views/web-ui.js';
 import { createHostGuard } from '../../src/http/host-guard.js';
 import { Router } from '../../src/http/router.js';
-import { HttpServer, type Upgrade } from '../../src/http/server.js';
+import { HttpServer, type UpgradeRoute } from '../../src/http/server.js';
 
 export interface WebServer {
   readonly port: number;
@@ -23,11 +23,11 @@ export interface WebServerOptions {
 export async function serveWebUi(masterPort: number, options: WebServerOptions = {}): Promise<WebServer> {
   const { credentials, port = 0 } = options;
   const router = new Router([]);
-  const upgrades = new Map<string, Upgrade>();
+  const upgrades = new Map<string, UpgradeRoute>();
   const logger = pino({ level: 'warn' });
   const settings = { master: { host: '127.0.0.1', port: masterPort }, servedBy: 'm1:5050', version: '0.1.0' };
   const config = { credentials, authenticatesOperators: credentials !== undefined };
-  const doorman = new Doorman({ config, security: 'off', clock: systemClock, logger });
+  const doorman = new MasterAuthenticator({ config, security: 'off', clock: systemClock, logger });
   const ui = addWebUi({ router, upgrades }, { settings, logger });
   addSignInRoutes(router, doorman);
   const { authenticator } = doorman;

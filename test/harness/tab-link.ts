@@ -1,11 +1,11 @@
 /** A browser tab's connection, from Node. */
 import { WebSocket } from 'ws';
-import { Link } from '../../src/views/web/live/link.js';
+import { MasterConnection } from '../../src/views/web/live/link.js';
 import { SOCKET_PATH } from '../../src/views/web/protocol.js';
 
 /** `onText`: sees what comes, as it came. */
-export function connectTab(port: number, onText: (text: string) => void = () => undefined): Link {
-  return new Link((events) => {
+export function connectTab(port: number, onText: (text: string) => void = () => undefined): MasterConnection {
+  return new MasterConnection((events) => {
     const socket = new WebSocket(`ws://127.0.0.1:${port}${SOCKET_PATH}`);
     socket.on('open', () => events.onOpen());
     socket.on('message', (data) => {

@@ -10,28 +10,28 @@ import { execa } from 'execa';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { KeyRing } from '../../src/net/key-ring.js';
 import { createHttpServer } from '../../src/net/listen.js';
-import { peerOf } from '../../src/net/peer.js';
+import { verifiedPeerOf } from '../../src/net/peer.js';
 import {
-  type Authority,
-  createAuthority,
+  type CertificateAuthority,
+  createCertificateAuthority,
   createKey,
-  issue,
-  vouch,
+  issueNodeCertificate,
+  crossSign,
 } from '../../src/security/certificates/certificate.js';
-import { nameIn, verifyNode } from '../../src/security/certificates/verify-node.js';
+import { unverifiedNodeName, verifyNode } from '../../src/security/certificates/verify-node.js';
 import type { NodeName } from '../../src/security/identity.js';
 import { identityOf, newAuthority } from '../harness/identities.js';
 
 const NOW = Date.UTC(2027, 2, 1);
 const AGENT: NodeName = { role: 'agent', id: '5f0c1c9a-9a5e-4d5e-8f43-0a1b2c3d4e5f' };
-const authority = createAuthority({ nowMs: NOW });
+const authority = createCertificateAuthority({ nowMs: NOW });
 const { publicKey } = createKey();
 const folder = mkdtempSync(join(tmpdir(), 'mesoctl-certificates-'));
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-function certificate(changes: Partial<Parameters<typeof issue>[0]> = {}): string {
-  return issue({ authority, publicKey, node: AGENT, names: [], nowMs: NOW, ...changes });
+function certificate(changes: Partial<Parameters<typeof issueNodeCertificate>[0]> = {}): string {
+  return issueNodeCertificate({ authority, publicKey, node: AGENT, names: [], nowMs: NOW, ...changes });
 }
 
 function file(name: string, text: string): string {
@@ -58,7 +58,7 @@ describe('OpenSSL', () => {
   });
 
   it('finds the issuer among two CAs, and rejects a certificate of an unknown CA', () => {
-    const other = createAuthority({ nowMs: NOW });
+    const other = createCertificateAuthority({ nowMs: NOW });
     expect(verify(certificate(), other.certificate + authority.certificate, 'any')).toMatch(/: OK\n$/);
     expect(verify(certificate(), other.certificate, 'any')).toContain('unable to get local issuer certificate');
   });
@@ -80,7 +80,7 @@ describe('OpenSSL', () => {
   });
 
   it('reads dates after 2049, which are encoded as GeneralizedTime', () => {
-    const late = createAuthority({ nowMs: Date.UTC(2049, 11, 31), days: 10 });
+    const late = createCertificateAuthority({ nowMs: Date.UTC(2049, 11, 31), days: 10 });
     expect(textOf(late.certificate)).toMatch(
       /Not Before: Dec 30 23:00:00 2049 GMT\s+Not After : Jan 10 00:00:00 2050 GMT/,
     );
@@ -99,7 +99,7 @@ it('rejects a master certificate that OpenSSL has signed with the key of an agen
   ];
   const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-keyout', '/dev/null'];
   const forged = new X509Certificate(spawnSync('openssl', ['req', '-x509', ...signer, ...name, ...key]).stdout);
-  expect(nameIn(forged)).toMatchObject({ role: 'master' });
+  expect(unverifiedNodeName(forged)).toMatchObject({ role: 'master' });
   const trust = {
     authorities: [ca.certificate],
     nowMs: Date.now(),
@@ -130,16 +130,16 @@ it.each(PROGRAMS)(
   '%s accepts a server with the current or the previous CA, and with no other',
   async (program, args) => {
     const [first, second, third] = [newAuthority(), newAuthority(), newAuthority()];
-    const vouchers = [vouch(second, third.certificate, Date.now()), vouch(first, second.certificate, Date.now())];
+    const vouchers = [crossSign(second, third.certificate, Date.now()), crossSign(first, second.certificate, Date.now())];
     const server = createHttpServer(
       {},
-      (request, response) => response.setHeader('Connection', 'close').end(peerOf(request.socket)?.role ?? 'anonymous'),
+      (request, response) => response.setHeader('Connection', 'close').end(verifiedPeerOf(request.socket)?.role ?? 'anonymous'),
       { keys: new KeyRing({ ...identityOf(third, 'master'), vouchers }), plain: 'refused' },
     );
     onTestFinished(() => void server.close());
     await once(server.listen(0, '127.0.0.1'), 'listening');
     const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}/`;
-    const getTrusting = async (ca: Authority) =>
+    const getTrusting = async (ca: CertificateAuthority) =>
       (await execa(program, args(file('trusted.pem', ca.certificate), url), { env: { no_proxy: '*' }, reject: false }))
         .stdout;
     expect(await getTrusting(third)).toBe('anonymous');

@@ -42,8 +42,8 @@ export const FAULTS: readonly Fault[] = [
   {
     name: 'a task that runs is launched again',
     file: 'daemon/agent/core/lifecycle/recovery.ts',
-    before: 'if (!recoverContainer(context, container, recovery)) launchAgain(context, container);',
-    statement: 'return launchAgain(context, container);',
+    before: 'if (!recoverContainer(context, container, recovery)) relaunchContainer(context, container);',
+    statement: 'return relaunchContainer(context, container);',
     plan: plan('command', 'running', 'agent', 3_000),
     found: /ran 2 times/,
   },
@@ -66,7 +66,7 @@ export const FAULTS: readonly Fault[] = [
   {
     name: 'the end of an executor is kept from the master',
     file: 'daemon/agent/core/executors/tell.ts',
-    before: 'if (context.state.registered) tellExit(context, exited);',
+    before: 'if (context.state.registered) sendExecutorExited(context, exited);',
     statement: 'return;',
     plan: plan('executor'),
     found: /left: resources in use: .* for the master, .* for the agent/,
@@ -90,7 +90,7 @@ export const FAULTS: readonly Fault[] = [
   {
     name: 'containers stay in the Docker engine',
     file: 'runtime/docker/docker-container.ts',
-    before: 'return await absence.untilAnswered(() => engine.remove(name), closing);',
+    before: 'return await absence.retryWhileUnavailable(() => engine.remove(name), closing);',
     statement: 'return;',
     plan: plan('docker'),
     found: /left: container mesos-.* of the engine/,

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { present } from '../../src/base/assert.js';
-import { accessByMaster } from '../../src/cli/context/admin-access.js';
+import { accessViaAdminSocket } from '../../src/cli/context/admin-access.js';
 import { OperatorClient } from '../../src/client/index.js';
 import type { Network } from '../failover/network.js';
 import { cleanEnvironment, type Daemon, startAgent, startMaster } from '../harness/cluster.mjs';
@@ -79,7 +79,7 @@ export class Site {
   /** Returns the Raft role of each master. It authenticates with a ticket from the admin socket of `master`. */
   async memberRoles(master: string): Promise<readonly (string | undefined)[]> {
     const socket = { path: adminSocketOf(present(this.masters.get(master), `${master} was started`)), isNamed: true };
-    const { access } = await accessByMaster({ masters: [], source: 'default', context: undefined }, socket);
+    const { access } = await accessViaAdminSocket({ masters: [], source: 'default', context: undefined }, socket);
     const client = new OperatorClient({ masters: this.addresses, access });
     try {
       const { members } = await client.members();

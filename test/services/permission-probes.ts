@@ -426,35 +426,35 @@ export function probesOfServices(): Probe[] {
 }
 
 const APIS: readonly Api[] = [
-  { server: 'master', path: '/api/v1', needs: masterNeeds.OPERATOR_CALL_NEEDS, payloads: masterCalls },
+  { server: 'master', path: '/api/v1', needs: masterNeeds.MASTER_CALL_PERMISSIONS, payloads: masterCalls },
   {
     server: 'master',
     path: '/api/mesoctl/v1',
-    needs: masterNeeds.EXTENSION_CALL_NEEDS,
+    needs: masterNeeds.MASTER_EXTENSION_CALL_PERMISSIONS,
     payloads: extensionCalls,
     prefix: 'mesoctl:',
   },
   {
     server: 'master',
     path: '/api/v1/scheduler',
-    needs: masterNeeds.SCHEDULER_CALL_NEEDS,
+    needs: masterNeeds.SCHEDULER_CALL_PERMISSIONS,
     payloads: schedulerCalls,
     prefix: 'scheduler:',
     envelope: ({ spareFrameworkId }, type) =>
       type === 'SUBSCRIBE' ? {} : { framework_id: { value: spareFrameworkId } },
   },
-  { server: 'agent', path: '/api/v1', needs: agentNeeds.OPERATOR_CALL_NEEDS, payloads: agentCalls },
+  { server: 'agent', path: '/api/v1', needs: agentNeeds.OPERATOR_CALL_PERMISSIONS, payloads: agentCalls },
   {
     server: 'agent',
     path: '/api/mesoctl/v1',
-    needs: agentNeeds.EXTENSION_CALL_NEEDS,
+    needs: agentNeeds.EXTENSION_CALL_PERMISSIONS,
     payloads: agentCalls,
     prefix: 'mesoctl:',
   },
   {
     server: 'agent',
     path: '/api/v1/executor',
-    needs: agentNeeds.EXECUTOR_CALL_NEEDS,
+    needs: agentNeeds.EXECUTOR_CALL_PERMISSIONS,
     payloads: executorCalls,
     prefix: 'executor:',
     envelope: ({ frameworkId, taskId }) => ({ framework_id: { value: frameworkId }, executor_id: { value: taskId } }),

@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import type { Agent, IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { dialHttp, keptConnections } from '../../src/net/dial.js';
+import { dialHttp, createConnectionPool } from '../../src/net/dial.js';
 import { CommandHost } from '../e2e/cli-process.js';
 import { API_POLL, apiBeside } from '../e2e/services-fixture.js';
 import { until } from '../harness/process.mjs';
@@ -128,7 +128,7 @@ async function restore(role: string, what: NonNullable<Probe['damages']>): Promi
 beforeAll(async () => {
   cluster = await SecuredCluster.start({ masterArgs: ['--services', '--services-port', '0'] });
   for (const role of ['master', 'agent'] as const)
-    connections.set(role, keptConnections(4, { authorities: cluster.authorities, role }));
+    connections.set(role, createConnectionPool(4, { authorities: cluster.authorities, role }));
   ports.master = cluster.master.port;
   ports.agent = cluster.daemons.agents[0]?.port ?? 0;
   ports.services = Number(new URL(await apiBeside(cluster.master)).port);

@@ -11,18 +11,18 @@ import type {
   BootstrapEffect,
   BootstrapEvent,
   BootstrapMessage,
-  GiveUpCode,
-  Introduction,
+  BootstrapFailureCode,
+  PeerAnnouncement,
   Peer,
-  Standing,
+  BootstrapState,
 } from '../../src/raft/core/bootstrap/protocol.js';
 import type { Configuration, MemberId } from '../../src/raft/core/configuration.js';
 import type { Member } from './member.js';
 
 /** What travels besides Raft messages. `process`: which run of its sender; its connections close when that ends. */
 export type Packet = { readonly from: MemberId; readonly to: MemberId; readonly process: number } & (
-  | { readonly kind: 'introduction'; readonly introduction: Introduction }
-  | { readonly kind: 'bootstrap'; readonly introduction: Introduction; readonly message: BootstrapMessage }
+  | { readonly kind: 'introduction'; readonly introduction: PeerAnnouncement }
+  | { readonly kind: 'bootstrap'; readonly introduction: PeerAnnouncement; readonly message: BootstrapMessage }
 );
 
 export interface BelongingHost {
@@ -32,9 +32,9 @@ export interface BelongingHost {
   sendPacket(packet: Packet): void;
   /** Leaders find nobody ready to be a voter for now. */
   readonly hidesProgress: boolean;
-  onGaveUp(member: Member, code: GiveUpCode, word: BootstrapMessage | undefined): void;
+  onGaveUp(member: Member, code: BootstrapFailureCode, word: BootstrapMessage | undefined): void;
   onAnswer(requestId: number, rejection: Rejection | undefined): void;
-  onStanding(member: Member, standing: Standing, configuration: Configuration | undefined): void;
+  onStanding(member: Member, standing: BootstrapState, configuration: Configuration | undefined): void;
 }
 
 /** Of the simulation: short, so that much happens. Connections of the dead linger for less than `duplicateMs`. */
@@ -47,7 +47,7 @@ export class Belonging {
   readonly #bootstrap: Bootstrap;
   #admission: Admission | undefined;
   #hasFollowers = false;
-  readonly #introductions = new Map<MemberId, { readonly process: number; readonly introduction: Introduction }>();
+  readonly #introductions = new Map<MemberId, { readonly process: number; readonly introduction: PeerAnnouncement }>();
   readonly #gone = new Set<number>();
   /** What it is being told. */
   #heard: BootstrapMessage | undefined;
@@ -215,7 +215,7 @@ export class Belonging {
     }
   }
 
-  #keepStanding(standing: Standing, configuration: Configuration | undefined): void {
+  #keepStanding(standing: BootstrapState, configuration: Configuration | undefined): void {
     this.member.disk.submitStanding(standing, configuration);
     this.member.later(this.member.diskDelayMs(), () => {
       this.member.disk.syncStanding();

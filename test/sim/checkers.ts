@@ -12,7 +12,7 @@
  *   progress           a snapshot that its receiver needs no more is not sent again and again; one that it needs is sent on
  */
 import { assert } from '../../src/base/assert.js';
-import type { BootstrapMessage, Standing } from '../../src/raft/core/bootstrap/protocol.js';
+import type { BootstrapMessage, BootstrapState } from '../../src/raft/core/bootstrap/protocol.js';
 import { type Configuration, isMember, type MemberId } from '../../src/raft/core/configuration.js';
 import type { Entry, Message, PersistBatch, VoteResponse } from '../../src/raft/core/protocol.js';
 import type { Member } from './member.js';
@@ -68,7 +68,7 @@ export class Checkers {
   }
 
   /** A directory is what it says from now on, whatever happens, short of its loss. */
-  onStanding(member: Member, standing: Standing, configuration: Configuration | undefined): void {
+  onStanding(member: Member, standing: BootstrapState, configuration: Configuration | undefined): void {
     if (standing.kind !== 'member') return;
     for (const [other, clusterId] of this.#memberships)
       if (clusterId !== standing.clusterId)

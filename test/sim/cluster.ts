@@ -6,7 +6,7 @@ import { assert, present } from '../../src/base/assert.js';
 import { type Random, seededRandom } from '../../src/base/random.js';
 import type { Rejection } from '../../src/base/rejection.js';
 import { type Bootstrap, type BootstrapOptions, createBootstrap } from '../../src/raft/core/bootstrap/bootstrap.js';
-import type { BootstrapMessage, GiveUpCode, Standing } from '../../src/raft/core/bootstrap/protocol.js';
+import type { BootstrapMessage, BootstrapFailureCode, BootstrapState } from '../../src/raft/core/bootstrap/protocol.js';
 import { type Configuration, EMPTY_CONFIGURATION, type MemberId } from '../../src/raft/core/configuration.js';
 import { DEFAULT_TIMING, type RaftLimits, type RaftOptions } from '../../src/raft/core/options.js';
 import type { MembershipChange, Message, RaftEffect } from '../../src/raft/core/protocol.js';
@@ -226,14 +226,14 @@ export class Cluster implements MemberHost {
     return this.workload.nextRequestId();
   }
 
-  onStanding(member: Member, standing: Standing, configuration: Configuration | undefined): void {
+  onStanding(member: Member, standing: BootstrapState, configuration: Configuration | undefined): void {
     if (standing.kind === 'member' && this.checkers.commits === 0 && (configuration?.voters.length ?? 0) > 0)
       this.#configuration = present(configuration, 'a first configuration');
     this.checkers.onStanding(member, standing, configuration);
     if (standing.kind === 'member') this.#founding.onMember(member);
   }
 
-  onGaveUp(member: Member, code: GiveUpCode, word: BootstrapMessage | undefined): void {
+  onGaveUp(member: Member, code: BootstrapFailureCode, word: BootstrapMessage | undefined): void {
     this.checkers.onRefused(member, word);
     if (code === 'removed') this.roster.onLeft(member);
     else if (code !== 'not-expected') throw new Violation(`liveness: ${member.id} gives up with ${code}`);

@@ -4,7 +4,7 @@
  */
 import { assert, present } from '../../src/base/assert.js';
 import type { Random } from '../../src/base/random.js';
-import type { Standing } from '../../src/raft/core/bootstrap/protocol.js';
+import type { BootstrapState } from '../../src/raft/core/bootstrap/protocol.js';
 import { type Configuration, EMPTY_CONFIGURATION } from '../../src/raft/core/configuration.js';
 import type { Entry, HardState, PersistBatch, SnapshotInfo, StoredState } from '../../src/raft/core/protocol.js';
 
@@ -16,7 +16,7 @@ export interface MachineState {
 }
 
 interface Contents {
-  standing: Standing;
+  standing: BootstrapState;
   hardState: HardState;
   base: { index: number; term: number; configuration: Configuration };
   /** Entries after the base. */
@@ -36,7 +36,7 @@ export class Disk {
   /** All entries that were given to it: what the member believes its log to be. */
   #entries: Entry[];
   #base: Contents['base'];
-  #pendingStanding: { readonly standing: Standing; readonly configuration: Configuration | undefined } | undefined;
+  #pendingStanding: { readonly standing: BootstrapState; readonly configuration: Configuration | undefined } | undefined;
   lostBatches = 0;
 
   constructor(configuration: Configuration = EMPTY_CONFIGURATION) {
@@ -68,11 +68,11 @@ export class Disk {
     return this.#pending.length > 0;
   }
 
-  get standing(): Standing {
+  get standing(): BootstrapState {
     return this.#durable.standing;
   }
 
-  submitStanding(standing: Standing, configuration: Configuration | undefined): void {
+  submitStanding(standing: BootstrapState, configuration: Configuration | undefined): void {
     this.#pendingStanding = { standing, configuration };
   }
 

@@ -1,6 +1,6 @@
 /** `mesoctl top` from start to exit. Its keys, signals and painting are tested in test/terminal/top.test.ts. */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { accountName } from '../../src/base/system/account.js';
+import { currentUserName } from '../../src/base/system/account.js';
 import { mesoctl } from '../e2e/cli-process.js';
 import { selectedOf, startStream, startTop } from '../e2e/top-fixture.js';
 import { TestScheduler } from '../harness/api.mjs';
@@ -72,7 +72,7 @@ describe('mesoctl top on a real cluster', () => {
   beforeAll(async () => {
     cluster = await startCluster({ agents: 1 });
     scheduler = await TestScheduler.subscribe(cluster.master.url, {
-      user: accountName(),
+      user: currentUserName(),
       name: 'shop',
       roles: ['web'],
       failover_timeout: 60,

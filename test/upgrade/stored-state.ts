@@ -12,14 +12,14 @@ import { SqliteCheckpointStore } from '../../src/daemon/agent/checkpoint/sqlite-
 import { registryFile } from '../../src/daemon/master/registry/registry-location.js';
 import { MIGRATIONS } from '../../src/daemon/master/registry/registry-schema.js';
 import { RegistryStateMachine } from '../../src/daemon/master/registry/registry-state-machine.js';
-import { servicesMark } from '../../src/daemon/master/services-choice.js';
-import { readClusterFile } from '../../src/daemon/security/cluster-file.js';
+import { servicesMarkerPath } from '../../src/daemon/master/services-choice.js';
+import { readSecurityFile } from '../../src/daemon/security/cluster-file.js';
 import { readKeys } from '../../src/daemon/security/key-files.js';
 import { LogStore } from '../../src/raft/sqlite/log-store.js';
-import { ContainerMemory } from '../../src/runtime/container-memory.js';
+import { ContainerStateStore } from '../../src/runtime/container-memory.js';
 import { ImageList } from '../../src/runtime/provision/store/image-list.js';
 import { ImageUses } from '../../src/runtime/provision/store/image-uses.js';
-import { readLayerFacts } from '../../src/runtime/provision/store/layer-facts.js';
+import { readLayerMetadata } from '../../src/runtime/provision/store/layer-facts.js';
 import type { Trash } from '../../src/runtime/provision/store/trash.js';
 import type { Json } from '../harness/api.mjs';
 import { type Daemon, startMaster } from '../harness/cluster.mjs';
@@ -50,7 +50,7 @@ export function copyFixture(commit: string): string {
 /** Call it before `startStoredMaster`, which changes the registry and renews an expired certificate. */
 export async function readFiles(copy: string, binPath: string): Promise<Json> {
   return toJson({
-    registry: { ...readRegistry(join(copy, 'master')), hasServices: existsSync(servicesMark(join(copy, 'master'))) },
+    registry: { ...readRegistry(join(copy, 'master')), hasServices: existsSync(servicesMarkerPath(join(copy, 'master'))) },
     keys: readKeyFiles(copy),
     checkpoint: await readCheckpoint(join(copy, 'agent')),
     containers: readContainers(join(copy, 'agent')),
@@ -98,7 +98,7 @@ function readKeyFiles(copy: string): Json {
     const { certificate, key, authorities, authority, vouchers } = readKeys(join(copy, name)) ?? {};
     return { certificate, key, authorities, vouchers, signer: [authority?.certificate, authority?.key] };
   });
-  const { authority, authorities } = readClusterFile(join(copy, 'backup/cluster.pem'));
+  const { authority, authorities } = readSecurityFile(join(copy, 'backup/cluster.pem'));
   return { master, agent, exported: { authorities, signer: [authority.certificate, authority.key] } };
 }
 
@@ -116,7 +116,7 @@ async function readCheckpoint(workDir: string): Promise<Json> {
 
 /** The names of the parts are pinned here, and their content by stored-keys.ts. */
 function readContainers(workDir: string): Json {
-  const files = new ContainerMemory(join(checkpointDirectory(workDir), 'containers'));
+  const files = new ContainerStateStore(join(checkpointDirectory(workDir), 'containers'));
   const parts = ['environment', 'network', 'network-guest'];
   return Object.fromEntries(parts.map((name) => [name, files.part(name, (content) => content).all()]));
 }
@@ -136,7 +136,7 @@ async function readImages(storeDir: string): Promise<Json> {
       runtime: [runtime.entrypoint, runtime.cmd, runtime.environment, runtime.workingDir],
       directories: directories.map(({ path, mode, uid, gid }) => ({ path, mode, uid, gid })),
       layers: layers.map((diffId) => {
-        const { bytes, implied, opaque, attributes } = readLayerFacts(layersDir, diffId);
+        const { bytes, implied, opaque, attributes } = readLayerMetadata(layersDir, diffId);
         return { diffId, bytes, implied, opaque, attributes };
       }),
     }));
@@ -168,7 +168,7 @@ async function restoreSnapshot(copy: string, binPath: string): Promise<Json> {
   const target = ['--work-dir', workDir, '--name', 'm1', '--raft-address', '127.0.0.1:5060', '--confirm', 'm1'];
   await runCommand(binPath, ['master', 'snapshot', 'restore', join(copy, 'backup/registry.snapshot'), ...target]);
   const { agents, weights, quotas, schedule } = readRegistry(workDir);
-  return { agents, weights, quotas, schedule, hasServices: existsSync(servicesMark(workDir)) };
+  return { agents, weights, quotas, schedule, hasServices: existsSync(servicesMarkerPath(workDir)) };
 }
 
 /** No agent runs, so the master and the services report only what they have read from the work directory. */

@@ -1,6 +1,6 @@
 // The release architectures, by Node's names, and their toolchains.
 import { spawnSync } from 'node:child_process';
-import { Refusal } from './shell.mjs';
+import { ReleaseError } from './shell.mjs';
 
 export const ARCHITECTURES = {
   x64: { debian: 'amd64', compiler: 'x86_64-linux-gnu-gcc', strip: 'x86_64-linux-gnu-strip' },
@@ -15,7 +15,7 @@ const CROSS_PACKAGES = {
 /** Reports all missing build tools together, before the build starts. */
 export function requireTools(architectures, kinds) {
   if (process.platform !== 'linux' || !Object.hasOwn(ARCHITECTURES, process.arch))
-    throw new Refusal('releases are made on Debian, on x64 or arm64');
+    throw new ReleaseError('releases are made on Debian, on x64 or arm64');
   const packagesOf = new Map([
     ['tar', 'tar'],
     ['gzip', 'gzip'],
@@ -25,5 +25,5 @@ export function requireTools(architectures, kinds) {
     packagesOf.set(ARCHITECTURES[name].compiler, name === process.arch ? 'gcc libc6-dev' : CROSS_PACKAGES[name]);
   const missing = [...packagesOf].filter(([program]) => spawnSync(program, ['--version']).status !== 0);
   if (missing.length > 0)
-    throw new Refusal(`programs are missing: apt-get install ${missing.map(([, packages]) => packages).join(' ')}`);
+    throw new ReleaseError(`programs are missing: apt-get install ${missing.map(([, packages]) => packages).join(' ')}`);
 }

@@ -21,7 +21,7 @@ function describe({ name, version, licence, purl, sha256 }) {
   };
 }
 
-export function makeBill({ out, version, commit, unixSeconds }, { components }) {
+export function writeSbom({ out, version, commit, unixSeconds }, { components }) {
   const purl = `pkg:npm/mesoctl@${version}`;
   const own = { ...describe({ name: 'mesoctl', version, licence: 'Apache-2.0', purl }), type: 'application' };
   const content = {

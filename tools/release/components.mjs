@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ARCHITECTURES } from './architectures.mjs';
 import { PINNED } from './pinned.mjs';
-import { Refusal, readJson, root, run, write } from './shell.mjs';
+import { ReleaseError, readJson, root, run, write } from './shell.mjs';
 
 const LICENCE_FILE = /^(licen[cs]e|copying|notice)\b/i;
 /** Licences that require only attribution. Review any other licence before adding it. */
@@ -13,7 +13,7 @@ const PERMISSIVE = /^(MIT|ISC|BSD-[23]-Clause|0BSD|Apache-2\.0|BlueOak-1\.0\.0|\
 function describePackage(directory) {
   const { name, version, license, author } = readJson(join(directory, 'package.json'));
   if (!PERMISSIVE.test(license ?? ''))
-    throw new Refusal(
+    throw new ReleaseError(
       `${name} has the licence ${license}: if it may be shipped, add it to tools/release/components.mjs`,
     );
   const texts = readdirSync(directory)

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { ARCHITECTURES } from './architectures.mjs';
 import { copyWithNode } from './parts.mjs';
-import { copy, level, listFiles, root, run, write } from './shell.mjs';
+import { copy, normalizeTree, listFiles, root, run, write } from './shell.mjs';
 
 const DOC = 'usr/share/doc/mesoctl';
 /** Where each file of packaging/ goes. */
@@ -78,7 +78,7 @@ export async function makeDeb(job, parts, architecture) {
     write(join(tree, place), `${await run(process.execPath, [join(root, 'bin/run.js'), 'completion', shell])}\n`);
   addManual(tree, job, parts.documents);
   addControl(tree, job, debian);
-  level(tree, job.unixSeconds);
+  normalizeTree(tree, job.unixSeconds);
   const compression = job.isQuick ? ['-Zzstd', '-z1'] : ['-Zxz', '-z6'];
   const file = join(job.out, `mesoctl_${job.debianVersion}_${debian}.deb`);
   const env = { SOURCE_DATE_EPOCH: String(job.unixSeconds) };

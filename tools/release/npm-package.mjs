@@ -2,7 +2,7 @@
 // architectures. It has no install scripts.
 import { join } from 'node:path';
 import { PINNED } from './pinned.mjs';
-import { copy, level, listFiles, readJson, root, run, writeJson } from './shell.mjs';
+import { copy, normalizeTree, listFiles, readJson, root, run, writeJson } from './shell.mjs';
 
 export async function makeNpmPackage({ out, scratch, unixSeconds }, { program, documents, supervisors }) {
   const tree = join(scratch, 'npm');
@@ -21,6 +21,6 @@ export async function makeNpmPackage({ out, scratch, unixSeconds }, { program, d
     man,
     dependencies: { 'better-sqlite3': PINNED['better-sqlite3'].version },
   });
-  level(tree, unixSeconds);
+  normalizeTree(tree, unixSeconds);
   await run('npm', ['pack', '--ignore-scripts', '--pack-destination', out], { cwd: tree });
 }

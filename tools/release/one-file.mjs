@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
 import { copyForMachine } from './parts.mjs';
-import { copy, level, listFiles, root, run, write, writeJson } from './shell.mjs';
+import { copy, normalizeTree, listFiles, root, run, write, writeJson } from './shell.mjs';
 
 function pack(tree, { version, unixSeconds }) {
   const paths = listFiles(tree);
@@ -19,13 +19,13 @@ function pack(tree, { version, unixSeconds }) {
   return { contents: { name: `mesoctl-${version}-${hash.slice(0, 16)}`, unixSeconds, files }, bytes };
 }
 
-export async function makeOneFile(job, parts, architecture) {
+export async function makeSingleExecutable(job, parts, architecture) {
   const directory = join(job.scratch, `one-file-${architecture}`);
   const tree = join(directory, 'tree');
   copyForMachine(parts, architecture, tree);
   copy(join(root, 'packaging/import.cjs'), join(tree, 'bin/import.cjs'));
   for (const name of ['LICENSE', 'THIRD-PARTY-LICENSES']) copy(join(parts.documents, name), join(tree, name));
-  level(tree, job.unixSeconds);
+  normalizeTree(tree, job.unixSeconds);
   const { contents, bytes } = pack(tree, job);
   write(join(directory, 'contents'), JSON.stringify(contents));
   write(join(directory, 'files'), gzipSync(bytes, { level: job.isQuick ? 1 : 9 }));

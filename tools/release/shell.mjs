@@ -14,16 +14,16 @@ import { fileURLToPath } from 'node:url';
 import { execa } from 'execa';
 
 export const root = join(dirname(fileURLToPath(import.meta.url)), '../..');
-const LONGEST_MS = 30 * 60_000;
+const TIMEOUT_MS = 30 * 60_000;
 
 /** An error that the user can fix, printed without a stack trace. */
-export class Refusal extends Error {}
+export class ReleaseError extends Error {}
 
 /** Runs a program and resolves with its stdout. */
 export async function run(program, args, options = {}) {
   const env = { LC_ALL: 'C', TZ: 'UTC', ...options.env };
-  const ran = await execa(program, args, { timeout: LONGEST_MS, reject: false, ...options, env });
-  if (ran.failed) throw new Refusal(`${ran.shortMessage}\n${ran.stderr ?? ''}`);
+  const ran = await execa(program, args, { timeout: TIMEOUT_MS, reject: false, ...options, env });
+  if (ran.failed) throw new ReleaseError(`${ran.shortMessage}\n${ran.stderr ?? ''}`);
   return ran.stdout;
 }
 
@@ -51,7 +51,7 @@ export function listFiles(directory) {
 }
 
 /** Normalizes the tree's timestamps and permissions, for reproducible builds. */
-export function level(directory, unixSeconds) {
+export function normalizeTree(directory, unixSeconds) {
   for (const name of ['', ...readdirSync(directory, { recursive: true })]) {
     const path = join(directory, name);
     const found = lstatSync(path);

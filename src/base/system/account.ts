@@ -5,7 +5,7 @@
 import { homedir, userInfo } from 'node:os';
 
 /** Returns the current user name, or the uid as a string if the lookup fails. Agents accept both. */
-export function accountName(): string {
+export function currentUserName(): string {
   try {
     return userInfo().username;
   } catch {
@@ -17,7 +17,7 @@ export function accountName(): string {
  * Sets defaults for HOME (`/`, as container engines do) and SHELL if the user has no /etc/passwd entry. Some libraries
  * look these up at load time and would otherwise throw.
  */
-export function describeAccount(env: NodeJS.ProcessEnv): void {
+export function setUserEnvDefaults(env: NodeJS.ProcessEnv): void {
   try {
     homedir();
     userInfo();

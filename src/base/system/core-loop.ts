@@ -23,7 +23,7 @@ export interface CoreLoopOptions<Event, Effect> {
   readonly burstMs?: number;
   /**
    * Whether other work is waiting that makes a fixed amount of progress per tick, regardless of the tick's length.
-   * Called once per tick. While it returns true, the loop yields for some ticks after each step (`GIVES_WAY`).
+   * Called once per tick. While it returns true, the loop yields for some ticks after each step (`YIELD_AFTER_STEP`).
    */
   readonly isCrowded?: (() => boolean) | undefined;
   /** Returns the events to post when the core's deadline is reached. */
@@ -35,7 +35,7 @@ export interface CoreLoopOptions<Event, Effect> {
 }
 
 /** How long the loop yields after a step while `isCrowded`: `times` the duration of the step, up to `maxMs`. */
-export const GIVES_WAY = { times: 4, maxMs: 20 };
+export const YIELD_AFTER_STEP = { times: 4, maxMs: 20 };
 
 export class CoreLoop<Event, Effect> {
   readonly #options: CoreLoopOptions<Event, Effect>;
@@ -48,7 +48,7 @@ export class CoreLoop<Event, Effect> {
   #burst: readonly Event[] = [];
   #at = 0;
   #scheduled: NodeJS.Immediate | undefined;
-  #givesWayUntilMs = 0;
+  #yieldUntilMs = 0;
   #isStopped = false;
 
   constructor(options: CoreLoopOptions<Event, Effect>) {
@@ -100,34 +100,34 @@ export class CoreLoop<Event, Effect> {
   }
 
   #schedule(): void {
-    this.#scheduled ??= setImmediate(() => this.#turn());
+    this.#scheduled ??= setImmediate(() => this.#runSteps());
   }
 
-  #turn(): void {
+  #runSteps(): void {
     this.#scheduled = undefined;
     const { burstMs = 0, clock, core } = this.#options;
     const isCrowded = this.#options.isCrowded?.() === true;
     let now = clock.now();
     const fromMs = now.monotonicMs;
-    if (isCrowded && fromMs < this.#givesWayUntilMs) {
+    if (isCrowded && fromMs < this.#yieldUntilMs) {
       this.#schedule();
       return;
     }
     try {
       do {
-        this.#options.perform(core.step(this.#takeLot(), now));
+        this.#options.perform(core.step(this.#takeBatch(), now));
         now = clock.now();
       } while (this.#at < this.#burst.length && !isCrowded && now.monotonicMs - fromMs < burstMs);
       if (this.#isStopped) return;
       if (this.queueLength > 0) this.#schedule();
       this.#timer.follow(core.nextDeadlineMs());
-      this.#givesWayUntilMs = now.monotonicMs + Math.min(GIVES_WAY.maxMs, GIVES_WAY.times * (now.monotonicMs - fromMs));
+      this.#yieldUntilMs = now.monotonicMs + Math.min(YIELD_AFTER_STEP.maxMs, YIELD_AFTER_STEP.times * (now.monotonicMs - fromMs));
     } catch (error) {
       this.fail(error);
     }
   }
 
-  #takeLot(): readonly Event[] {
+  #takeBatch(): readonly Event[] {
     if (this.#at === this.#burst.length) {
       this.#burst = this.#queue;
       this.#queue = [];

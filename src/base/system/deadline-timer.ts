@@ -3,7 +3,7 @@
  * and does not fire after `stop`.
  */
 import type { Clock } from '../clock.js';
-import { timerDelay } from '../timer-delay.js';
+import { clampTimerDelay } from '../timer-delay.js';
 
 export class DeadlineTimer {
   readonly #clock: Clock;
@@ -23,7 +23,7 @@ export class DeadlineTimer {
     this.#deadlineMs = deadlineMs;
     if (deadlineMs === undefined) return;
     const delayMs = Math.ceil(deadlineMs - this.#clock.now().monotonicMs);
-    this.#timer = setTimeout(() => this.#fire(), timerDelay(Math.max(delayMs, 0)));
+    this.#timer = setTimeout(() => this.#fire(), clampTimerDelay(Math.max(delayMs, 0)));
   }
 
   stop(): void {

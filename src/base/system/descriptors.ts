@@ -6,7 +6,7 @@ import { closeSync, openSync } from 'node:fs';
 import { devNull } from 'node:os';
 
 /** Tries to open `count` descriptors at once. Returns the error, or undefined on success. */
-export function findDescriptorLack(count: number): NodeJS.ErrnoException | undefined {
+export function checkFreeDescriptors(count: number): NodeJS.ErrnoException | undefined {
   const opened: number[] = [];
   try {
     while (opened.length < count) opened.push(openSync(devNull, 'r'));

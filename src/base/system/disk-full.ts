@@ -8,12 +8,12 @@ const PROBE_BYTES = 64 * 1024;
 /** Whether `error`, thrown by a SQLite or Node write in `directory`, was caused by a full disk or quota. */
 export function isDiskFull(directory: string, error: unknown): boolean {
   const code = codeOf(error);
-  if (code === 'SQLITE_FULL' || isNoRoom(code)) return true;
+  if (code === 'SQLITE_FULL' || isOutOfSpace(code)) return true;
   // SQLite hides errno and only distinguishes ENOSPC on writes, so a test write finds the cause.
-  return code.startsWith('SQLITE_IOERR') && isNoRoom(probe(directory));
+  return code.startsWith('SQLITE_IOERR') && isOutOfSpace(probe(directory));
 }
 
-function isNoRoom(code: string): boolean {
+function isOutOfSpace(code: string): boolean {
   return code === 'ENOSPC' || code === 'EDQUOT';
 }
 

@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url';
  * Environment variable that makes the single executable run the file in its first argument. The value is the program's
  * root directory.
  */
-export const WORKER_OF = 'MESOCTL_WORKER_OF';
+export const WORKER_ROOT_ENV = 'MESOCTL_WORKER_OF';
 
 type Environment = Readonly<Record<string, string>>;
 
@@ -26,5 +26,5 @@ export function nodeCommand(
   if (!isSea()) return { args: [...flags, path], environment: { ...environment } };
   const root = fileURLToPath(new URL('../../..', import.meta.url));
   const NODE_OPTIONS = [environment.NODE_OPTIONS ?? '', ...flags].join(' ').trim();
-  return { args: [path], environment: { ...environment, NODE_OPTIONS, [WORKER_OF]: root } };
+  return { args: [path], environment: { ...environment, NODE_OPTIONS, [WORKER_ROOT_ENV]: root } };
 }

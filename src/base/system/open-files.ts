@@ -19,7 +19,7 @@ export function findOpenFileLimit(): number | undefined {
 /**
  * Descriptors reserved for the daemon's database, task launches and log reads. At most half of the limit is reserved.
  */
-const OWN_FILES = 256;
+const RESERVED_DESCRIPTORS = 256;
 
 /**
  * Returns how many connections a server may hold without exhausting the descriptors that the daemon needs. Undefined
@@ -27,7 +27,7 @@ const OWN_FILES = 256;
  */
 export function maxConnections(limit = findOpenFileLimit()): number | undefined {
   if (limit === undefined || !Number.isFinite(limit)) return undefined;
-  return Math.max(1, limit - Math.min(OWN_FILES, Math.ceil(limit / 2)));
+  return Math.max(1, limit - Math.min(RESERVED_DESCRIPTORS, Math.ceil(limit / 2)));
 }
 
 /** Warns if the open file limit is below `wanted`. Each agent, scheduler and subscriber uses one descriptor. */

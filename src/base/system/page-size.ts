@@ -8,12 +8,12 @@ import { endianness } from 'node:os';
 const AT_PAGESZ = 6n;
 const WORD_BYTES = 8;
 /** Page size assumed when /proc is unavailable. */
-const USUAL = 4096;
+const DEFAULT_PAGE_BYTES = 4096;
 
 let known: number | undefined;
 
 export function pageBytes(): number {
-  known ??= findPageSize(readVector()) ?? USUAL;
+  known ??= findPageSize(readVector()) ?? DEFAULT_PAGE_BYTES;
   return known;
 }
 

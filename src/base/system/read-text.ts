@@ -16,13 +16,13 @@ export async function readTextFile(path: string): Promise<string> {
 
 /** Reads and decodes a byte stream, such as a pipe. */
 export async function readText(source: AsyncIterable<Uint8Array>): Promise<string> {
-  const parts = new Parts();
+  const parts = new ChunkBuffer();
   for await (const part of source) parts.add(part);
   return parts.text();
 }
 
 export function readTextFileSync(path: string): string {
-  const parts = new Parts();
+  const parts = new ChunkBuffer();
   const file = openSync(path, 'r');
   try {
     for (;;) {
@@ -36,7 +36,7 @@ export function readTextFileSync(path: string): string {
   }
 }
 
-class Parts {
+class ChunkBuffer {
   readonly #parts: Uint8Array[] = [];
   #size = 0;
 
@@ -48,11 +48,11 @@ class Parts {
   }
 
   text(): string {
-    return textOf(Buffer.concat(this.#parts));
+    return decodeTextOrThrow(Buffer.concat(this.#parts));
   }
 }
 
-export function textOf(bytes: Uint8Array): string {
+export function decodeTextOrThrow(bytes: Uint8Array): string {
   const text = decodeText(bytes);
   if (isRejection(text)) throw new MesoError('BAD_INPUT', text.message);
   return text;

@@ -1,5 +1,5 @@
 /** Counting semaphore with a FIFO wait queue. */
-export class Slots {
+export class Semaphore {
   #free: number;
   readonly #waiting = new Set<() => void>();
 
@@ -11,31 +11,31 @@ export class Slots {
   async take(signal?: AbortSignal): Promise<() => void> {
     signal?.throwIfAborted();
     if (this.#free > 0) this.#free -= 1;
-    else await this.#turn(signal);
+    else await this.#waitForPermit(signal);
     let isHeld = true;
     return () => {
-      if (isHeld) this.#giveBack();
+      if (isHeld) this.#release();
       isHeld = false;
     };
   }
 
-  #turn(signal: AbortSignal | undefined): Promise<void> {
+  #waitForPermit(signal: AbortSignal | undefined): Promise<void> {
     return new Promise((resolve, reject) => {
       const onAbort = () => {
-        this.#waiting.delete(onTurn);
+        this.#waiting.delete(onPermit);
         reject(signal?.reason);
       };
-      const onTurn = () => {
+      const onPermit = () => {
         signal?.removeEventListener('abort', onAbort);
         resolve();
       };
       signal?.addEventListener('abort', onAbort, { once: true });
-      this.#waiting.add(onTurn);
+      this.#waiting.add(onPermit);
     });
   }
 
   /** Releases a permit, handing it to the oldest waiter if there is one. */
-  #giveBack(): void {
+  #release(): void {
     const [next] = this.#waiting;
     if (next === undefined) this.#free += 1;
     else {

@@ -5,7 +5,7 @@
 import { type Rejection, reject } from '../rejection.js';
 
 /** Byte-order marks, longest first, because the UTF-32LE mark starts with the UTF-16LE mark. */
-const MARKS: readonly (readonly [encoding: string, mark: readonly number[]])[] = [
+const BYTE_ORDER_MARKS: readonly (readonly [encoding: string, mark: readonly number[]])[] = [
   ['UTF-32', [0xff, 0xfe, 0, 0]],
   ['UTF-32', [0, 0, 0xfe, 0xff]],
   ['utf-16le', [0xff, 0xfe]],
@@ -16,20 +16,20 @@ const UNMARKED = 'it is UTF-16 without a byte-order mark';
 
 /** Returns the decoded text, or a Rejection that describes what is wrong with the file. */
 export function decodeText(bytes: Uint8Array): string | Rejection {
-  const encoding = MARKS.find(([, mark]) => mark.every((byte, i) => bytes[i] === byte))?.[0] ?? 'utf-8';
+  const encoding = BYTE_ORDER_MARKS.find(([, mark]) => mark.every((byte, i) => bytes[i] === byte))?.[0] ?? 'utf-8';
   if (encoding === 'UTF-32') return refuse('it is UTF-32');
   let text: string;
   try {
     text = new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch {
     if (encoding !== 'utf-8') return refuse('it begins as UTF-16 and goes on as something else');
-    if (!bytes.includes(0)) return refuse(foreignByte(bytes));
-    return isWide(bytes)
+    if (!bytes.includes(0)) return refuse(describeInvalidByte(bytes));
+    return looksLikeUtf16(bytes)
       ? refuse(UNMARKED)
       : reject('malformed', 'it is no text, as workbooks and archives are not: export it as text or CSV');
   }
   const nul = text.indexOf('\0');
-  if (nul >= 0 && isWide(bytes)) return refuse(UNMARKED);
+  if (nul >= 0 && looksLikeUtf16(bytes)) return refuse(UNMARKED);
   if (nul >= 0) return reject('malformed', `it is no text: line ${lineOf(text, nul)} has a NUL`);
   return text.replaceAll(/\r\n?/g, '\n');
 }
@@ -41,7 +41,7 @@ function refuse(what: string): Rejection {
 /**
  * Describes the first invalid UTF-8 byte. One byte cannot identify the encoding, so the message suggests common ones.
  */
-function foreignByte(bytes: Uint8Array): string {
+function describeInvalidByte(bytes: Uint8Array): string {
   const text = new TextDecoder().decode(bytes);
   const at = text.indexOf('\uFFFD');
   const before = new TextEncoder().encode(text.slice(0, at)).length;
@@ -51,7 +51,7 @@ function foreignByte(bytes: Uint8Array): string {
 }
 
 /** Detects UTF-16 without a BOM, in which every second byte of Latin text is zero. */
-function isWide(bytes: Uint8Array): boolean {
+function looksLikeUtf16(bytes: Uint8Array): boolean {
   return bytes.length % 2 === 0 && (bytes[0] === 0) !== (bytes[1] === 0);
 }
 

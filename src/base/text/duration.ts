@@ -17,7 +17,7 @@ function unitTable(rows: readonly (readonly [ms: number, ...names: string[]])[])
 }
 
 /** The longest Mesos duration (64-bit nanoseconds, about 292 years), in whole seconds expressed as ms. */
-const LONGEST_MS = 9_223_372_035_000;
+const MAX_DURATION_MS = 9_223_372_035_000;
 
 const PART = /(\d+(?:\.\d+)?|\.\d+)\s*([a-zµ]+)\s*/gi;
 
@@ -31,7 +31,7 @@ export function parseDuration(text: string, { bareMs }: { readonly bareMs?: numb
   const parts = [...trimmed.matchAll(PART)];
   const isWhole = parts.length > 0 && parts.map(([part]) => part).join('') === trimmed;
   const ms = parts.reduce((sum, [, count, unit = '']) => sum + Number(count) * (msOf(unit) ?? Number.NaN), 0);
-  if (isWhole && !Number.isNaN(ms)) return Math.min(ms, LONGEST_MS);
+  if (isWhole && !Number.isNaN(ms)) return Math.min(ms, MAX_DURATION_MS);
   return reject(
     'invalid',
     `"${text}" is not a duration: write a number and a unit, for example 500ms, 10secs, 5mins or 1h30m`,

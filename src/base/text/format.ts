@@ -32,7 +32,7 @@ export function formatCpus(value: number): string {
 }
 
 /** Rounds to three decimals, the precision of Mesos scalars. */
-export function thousandths(value: number): number {
+export function roundToThousandths(value: number): number {
   return Number(value.toFixed(3));
 }
 
@@ -79,7 +79,7 @@ export function formatSizeOf(partMb: number | undefined, wholeMb: number): strin
 export function formatExactSizes(...sizesMb: readonly number[]): readonly string[] {
   let unit = unitOf(Math.max(...sizesMb));
   while (unit > 0 && !sizesMb.every((mb) => Number.isInteger((10 * mb) / 1024 ** unit))) unit--;
-  return sizesMb.map((mb) => `${thousandths(mb / 1024 ** unit)}${SIZE_UNITS[unit]}`);
+  return sizesMb.map((mb) => `${roundToThousandths(mb / 1024 ** unit)}${SIZE_UNITS[unit]}`);
 }
 
 /** Returns the index in `SIZE_UNITS` of the largest unit that fits. */
@@ -162,7 +162,7 @@ export function shortId(id: string): string {
  * Returns a function that abbreviates ids. It keeps part of the prefix if `ids` come from several masters. Setup is
  * O(ids).
  */
-export function shortIdWriter(ids: Iterable<string>): (id: string) => string {
+export function shortIdFormatter(ids: Iterable<string>): (id: string) => string {
   const prefixes = new Set<string>();
   for (const id of ids) {
     const prefix = GENERATED.exec(id)?.[1];

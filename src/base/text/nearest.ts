@@ -5,7 +5,7 @@ import { distance } from 'fastest-levenshtein';
 const LETTERS_PER_MISTAKE = 3;
 
 /** Returns the edit distance, or Infinity if it is too large for a typo. */
-export function mistakesIn(typed: string, meant: string): number {
+export function typoDistance(typed: string, meant: string): number {
   const mistakes = distance(typed, meant);
   return mistakes > Math.ceil(typed.length / LETTERS_PER_MISTAKE) ? Number.POSITIVE_INFINITY : mistakes;
 }
@@ -15,7 +15,7 @@ export function findNearest(typed: string, known: readonly string[]): string | u
   let nearest: string | undefined;
   let fewest = Number.POSITIVE_INFINITY;
   for (const word of known) {
-    const mistakes = mistakesIn(typed, word);
+    const mistakes = typoDistance(typed, word);
     if (mistakes >= fewest) continue;
     nearest = word;
     fewest = mistakes;

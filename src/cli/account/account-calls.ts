@@ -4,11 +4,11 @@ import type { OperatorClient } from '../../client/operator-client.js';
 import { formatAddress } from '../../net/address.js';
 import type { Call, Response } from '../../wire/gen/mesoctl-api.js';
 import type { CreatedToken, CreateToken } from '../../wire/gen/mesoctl-security.js';
-import { type Session, withinTimeout } from '../cluster/session.js';
-import { STRANGER } from '../context/choose-cluster.js';
+import { type ClusterSession, withinTimeout } from '../cluster/session.js';
+import { LOGIN_REQUIRED_CODES } from '../context/choose-cluster.js';
 
 export type AccountClient = Pick<OperatorClient, 'callExtension' | 'master'>;
-export type AccountSession = Session<AccountClient>;
+export type AccountSession = ClusterSession<AccountClient>;
 
 /** HTTP statuses with which a master rejects a call type that it does not support. */
 const UNKNOWN_CALL: readonly unknown[] = [400, 404, 501];
@@ -17,7 +17,7 @@ const UNKNOWN_CALL: readonly unknown[] = [400, 404, 501];
  * Sends `call` and returns `field` of the response. Rejects with REFUSED if the cluster is unsecured or its release has
  * no accounts. `what` names the response in timeout errors, such as "the list of users".
  */
-export async function askAccounts<Field extends keyof Response>(
+export async function callAccountApi<Field extends keyof Response>(
   call: Call,
   field: Field,
   what: string,
@@ -48,18 +48,18 @@ function explain(error: unknown): unknown {
   if (isOlder)
     return new MesoError('REFUSED', `the masters are older than accounts: ${reason}`, { cause: error, details });
   // An authentication error already says where to log in, which the master's reason does not.
-  if (reason === undefined || STRANGER.has(error.code)) return error;
+  if (reason === undefined || LOGIN_REQUIRED_CODES.has(error.code)) return error;
   // Use the master's message, because it says how to fix the problem.
   return new MesoError(error.code, reason, { cause: error, details, suggestions: error.suggestions });
 }
 
-export async function askForToken(create_token: CreateToken, session: AccountSession): Promise<CreatedToken> {
-  const created = await askAccounts({ type: 'CREATE_TOKEN', create_token }, 'created_token', 'the token', session);
+export async function requestNewToken(create_token: CreateToken, session: AccountSession): Promise<CreatedToken> {
+  const created = await callAccountApi({ type: 'CREATE_TOKEN', create_token }, 'created_token', 'the token', session);
   if (created !== undefined) return created;
   throw new MesoError('PROTOCOL', 'the master answered CREATE_TOKEN without a token');
 }
 
 /** Returns the master address for a suggested command, or a placeholder if it is unknown. */
-export function masterText({ master }: Pick<AccountClient, 'master'>): string {
+export function formatMasterAddress({ master }: Pick<AccountClient, 'master'>): string {
   return master === undefined ? 'HOST:PORT' : formatAddress(master);
 }

@@ -1,6 +1,6 @@
 /** Flags of the commands that create and update users. */
 import { Args, Flags } from '../oclif.js';
-import { LEVEL_WORDS } from './account-records.js';
+import { ACCESS_LEVEL_NAMES } from './account-records.js';
 
 export const userArgs = { user: Args.string({ description: 'user name', required: true }) };
 
@@ -12,7 +12,7 @@ export const userFlags = {
   'run-as': Flags.string({ summary: 'restrict tasks to these users on agents; "" allows any', helpValue: 'USER,...' }),
 };
 
-export const levelOptions = { summary: 'access level of the user', options: LEVEL_WORDS } as const;
+export const levelOptions = { summary: 'access level of the user', options: ACCESS_LEVEL_NAMES } as const;
 
 export const driverFlag = {
   driver: Flags.boolean({

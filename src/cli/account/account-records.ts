@@ -3,32 +3,32 @@ import { formatAgeOf } from '../../base/text/format.js';
 import { timeRecord } from '../../views/facts/json.js';
 import type { Level, Node, NodeRole, Token, User, WhoAmI } from '../../wire/gen/mesoctl-security.js';
 
-export const LEVEL_WORDS = ['view', 'operate', 'admin', 'framework'] as const;
-export type LevelWord = (typeof LEVEL_WORDS)[number];
+export const ACCESS_LEVEL_NAMES = ['view', 'operate', 'admin', 'framework'] as const;
+export type AccessLevelName = (typeof ACCESS_LEVEL_NAMES)[number];
 
-const LEVELS: Readonly<Record<LevelWord, Level>> = {
+const LEVELS: Readonly<Record<AccessLevelName, Level>> = {
   view: 'VIEW',
   operate: 'OPERATE',
   admin: 'ADMIN',
   framework: 'FRAMEWORK',
 };
 
-export function levelOf(word: LevelWord): Level {
+export function parseAccessLevel(word: AccessLevelName): Level {
   return LEVELS[word];
 }
 
 /** Returns the CLI name of an access level, or null for a level that only a newer release defines. */
-export function levelWord(level: Level | undefined): string | null {
-  return LEVEL_WORDS.find((word) => LEVELS[word] === level) ?? null;
+export function accessLevelName(level: Level | undefined): string | null {
+  return ACCESS_LEVEL_NAMES.find((word) => LEVELS[word] === level) ?? null;
 }
 
 /** Formats the caller's name and access level, such as `ann (operate)`. */
-export function callerText({ level, principal = '' }: WhoAmI): string {
-  const word = levelWord(level);
+export function formatCaller({ level, principal = '' }: WhoAmI): string {
+  const word = accessLevelName(level);
   return word === null ? principal : `${principal} (${word})`;
 }
 
-function roleWord(role: NodeRole | undefined): string | null {
+function nodeRoleName(role: NodeRole | undefined): string | null {
   return role === undefined || role === 'UNKNOWN_ROLE' ? null : role.toLowerCase();
 }
 
@@ -36,7 +36,7 @@ function roleWord(role: NodeRole | undefined): string | null {
 export function userRecord(user: User) {
   return {
     name: user.name,
-    level: levelWord(user.level),
+    level: accessLevelName(user.level),
     roles: user.roles ?? [],
     run_as: user.run_as ?? [],
     has_password: user.has_password ?? false,
@@ -50,7 +50,7 @@ export function tokenRecord(token: Token) {
   return {
     id: token.id,
     user: token.user ?? null,
-    join: roleWord(token.join),
+    join: nodeRoleName(token.join),
     session: token.session ?? false,
     driver: token.driver ?? false,
     created_at: timeRecord(token.created_at),
@@ -65,7 +65,7 @@ export function tokenRecord(token: Token) {
 export function callerRecord(caller: WhoAmI) {
   return {
     name: caller.principal ?? null,
-    level: levelWord(caller.level),
+    level: accessLevelName(caller.level),
     roles: caller.roles ?? [],
     run_as: caller.run_as ?? [],
     expires_at: timeRecord(caller.expires_at),
@@ -76,7 +76,7 @@ export function callerRecord(caller: WhoAmI) {
 /** Returns a node as specified by docs/schemas/security-show.json. */
 export function nodeRecord(node: Node) {
   return {
-    role: roleWord(node.role),
+    role: nodeRoleName(node.role),
     id: node.id,
     hostname: node.hostname ?? null,
     address: node.address ?? null,
@@ -89,12 +89,12 @@ export function nodeRecord(node: Node) {
 }
 
 /** Joins the allowed names with commas, or returns `any` if there is no restriction. */
-export function namesText(names: readonly string[] | undefined): string {
+export function formatAllowedNames(names: readonly string[] | undefined): string {
   return names === undefined || names.length === 0 ? 'any' : names.join(',');
 }
 
 /** Formats a time relative to `now`: `in 89d`, `2h ago` or `never`. Both times are in Unix seconds. */
-export function endText(at: number | undefined, now: number): string {
+export function formatRelativeTime(at: number | undefined, now: number): string {
   if (at === undefined || at <= 0) return 'never';
   return at > now ? `in ${formatAgeOf(2 * now - at, now)}` : `${formatAgeOf(at, now)} ago`;
 }

@@ -14,18 +14,18 @@ import { sh } from '../../base/text/shell-word.js';
 import { type Access, bearer } from '../../client/access.js';
 import { OperatorClient } from '../../client/operator-client.js';
 import { type Address, formatAddress } from '../../net/address.js';
-import { pastedToken } from '../../security/tokens/pasted.js';
+import { normalizePastedToken } from '../../security/tokens/pasted.js';
 import type { Console } from '../console.js';
-import { problemOfToken, readAuthorities } from '../context/access-files.js';
-import { chooseCluster, configPath, loadContexts, mastersFrom } from '../context/choose-cluster.js';
+import { validateAccessToken, readCaBundle } from '../context/access-files.js';
+import { chooseCluster, configPath, loadContexts, resolveMasterAddresses } from '../context/choose-cluster.js';
 import { checkContextName } from '../context/contexts.js';
 import { findLogin } from '../context/find-login.js';
 import { learnMasters } from '../context/learn-masters.js';
-import { askKnownMaster } from '../context/renew-authorities.js';
-import { callerText } from './account-records.js';
-import { askSecret } from './ask-secret.js';
+import { fetchVerifiedCas } from '../context/renew-authorities.js';
+import { formatCaller } from './account-records.js';
+import { promptSecret } from './ask-secret.js';
 import { saveLogin } from './saved-login.js';
-import { askAuthorities, fingerprintOf } from './unknown-master.js';
+import { fetchUnverifiedCas, fingerprintOf } from './unknown-master.js';
 
 export interface LoginOptions {
   /** Comma-separated HOST:PORT addresses. Undefined selects the masters of the context. */
@@ -51,7 +51,7 @@ const SHA256 = /^(?:sha256[:=])?((?:[0-9a-f]{2}:?){32})$/i;
 
 export async function logIn(options: LoginOptions, env: NodeJS.ProcessEnv, console: Console): Promise<void> {
   const target = await findTarget(options, env);
-  const authorities = await findAuthorities(target, options, console);
+  const authorities = await resolveTrustedCas(target, options, console);
   const token = await findToken(options, { authorities, masters: target.masters }, console);
   const client = new OperatorClient({ masters: target.masters, access: accessWith(authorities, token) });
   try {
@@ -62,11 +62,11 @@ export async function logIn(options: LoginOptions, env: NodeJS.ProcessEnv, conso
         'NOT_AUTHENTICATED',
         `${formatAddress(target.masters[0] ?? { host: '', port: 0 })} does not know this token`,
       );
-    const name = target.context ?? (await nameFor(client, target.masters, env, signal));
+    const name = target.context ?? (await chooseContextName(client, target.masters, env, signal));
     const isNew = await saveLogin({ name, masters: target.masters, authorities, token }, env);
     const source = { access: accessWith(authorities, token), master: client.master };
     await learnMasters({ name, masters: target.masters }, source, env);
-    await console.print(`Logged in to ${name} as ${callerText(whoami)}${isNew ? ', now in use' : ''}\n`);
+    await console.print(`Logged in to ${name} as ${formatCaller(whoami)}${isNew ? ', now in use' : ''}\n`);
     if (!isNew)
       console.hint(
         `Try: ${sh`mesoctl -c ${name} task list`}    or, for all that follows: ${sh`mesoctl context use ${name}`}`,
@@ -83,12 +83,12 @@ function accessWith(authorities: readonly string[], token: string): Access {
 /** Resolves the cluster to log in to, reusing an existing context that has one of the given masters. */
 async function findTarget(options: LoginOptions, env: NodeJS.ProcessEnv): Promise<Target> {
   const known = (ca: string | undefined, name: string) =>
-    ca === undefined || options.ca !== undefined ? undefined : readKnown(ca, name, env);
+    ca === undefined || options.ca !== undefined ? undefined : readSavedCas(ca, name, env);
   if (options.masters === undefined) {
     const { context, masters } = await chooseCluster({ context: options.context }, env);
     return { masters, context: context?.name, authorities: context && known(context.ca, context.name) };
   }
-  const masters = mastersFrom(options.masters, {});
+  const masters = resolveMasterAddresses(options.masters, {});
   if (options.context !== undefined) {
     const wrong = checkContextName(options.context);
     if (wrong !== undefined) throw new MesoError('BAD_INPUT', wrong.message);
@@ -103,24 +103,24 @@ async function findTarget(options: LoginOptions, env: NodeJS.ProcessEnv): Promis
 }
 
 /** Reads the saved CA certificates of a context. Returns undefined if the file is missing; the login recreates it. */
-function readKnown(ca: string, name: string, env: NodeJS.ProcessEnv): readonly string[] | undefined {
+function readSavedCas(ca: string, name: string, env: NodeJS.ProcessEnv): readonly string[] | undefined {
   const path = resolve(dirname(configPath(env)), ca);
-  return existsSync(path) ? readAuthorities(path, `context ${name}, ca`) : undefined;
+  return existsSync(path) ? readCaBundle(path, `context ${name}, ca`) : undefined;
 }
 
 /** Returns the CA certificates to trust. Throws TLS_UNKNOWN_CA if the CA cannot be confirmed or the user rejects it. */
-async function findAuthorities(target: Target, { ca }: LoginOptions, console: Console): Promise<readonly string[]> {
+async function resolveTrustedCas(target: Target, { ca }: LoginOptions, console: Console): Promise<readonly string[]> {
   const [master] = target.masters;
   if (master === undefined) throw new MesoError('BAD_INPUT', 'no master is named');
   const wanted = SHA256.exec(ca ?? '')?.[1]
     ?.replaceAll(':', '')
     .toUpperCase();
-  const given = ca === undefined ? target.authorities : wanted === undefined ? readAuthorities(ca, '--ca') : undefined;
+  const given = ca === undefined ? target.authorities : wanted === undefined ? readCaBundle(ca, '--ca') : undefined;
   const known = given ?? (wanted === undefined ? [] : [await findPinned(master, wanted)]);
   // A master that passes verification also returns the successors of the trusted CAs.
-  const vouched = known.length === 0 ? [] : await askKnownMaster(master, known).catch(() => []);
-  if (vouched.length > 0) return vouched;
-  return ca === undefined ? askWhetherRight(master, console) : known;
+  const currentCas = known.length === 0 ? [] : await fetchVerifiedCas(master, known).catch(() => []);
+  if (currentCas.length > 0) return currentCas;
+  return ca === undefined ? promptToTrustCa(master, console) : known;
 }
 
 /**
@@ -128,16 +128,16 @@ async function findAuthorities(target: Target, { ca }: LoginOptions, console: Co
  * that has cross-signed the current one.
  */
 async function findPinned(master: Address, wanted: string): Promise<string> {
-  const shown = await askAuthorities(master, { former: true });
-  const found = shown.find((pem) => fingerprintOf(pem).replaceAll(':', '') === wanted);
+  const presented = await fetchUnverifiedCas(master, { former: true });
+  const found = presented.find((pem) => fingerprintOf(pem).replaceAll(':', '') === wanted);
   if (found !== undefined) return found;
-  const [newest = ''] = shown.map(fingerprintOf);
+  const [newest = ''] = presented.map(fingerprintOf);
   throw unknown(`${formatAddress(master)} shows a certificate of another CA (SHA-256 ${newest}) than --ca names`, []);
 }
 
-async function askWhetherRight(master: Address, console: Console): Promise<readonly string[]> {
-  const shown = await askAuthorities(master);
-  const fingerprints = shown.map(fingerprintOf);
+async function promptToTrustCa(master: Address, console: Console): Promise<readonly string[]> {
+  const presented = await fetchUnverifiedCas(master);
+  const fingerprints = presented.map(fingerprintOf);
   const name = formatAddress(master);
   // The newest CA comes first, but masters serve certificates from the oldest until a rotation finishes.
   const inUse = fingerprints.at(-1) ?? '';
@@ -146,14 +146,14 @@ async function askWhetherRight(master: Address, console: Console): Promise<reado
       `this machine does not know the authority of ${name} (SHA-256 ${inUse}), and nobody is here to say whether it is the right one`,
       [sh`mesoctl login ${name} --ca ${inUse.replaceAll(':', '')}`],
     );
-  console.writeTalk(
+  console.writeStderr(
     [
       `This machine does not know the authority of ${name} yet. Its SHA-256:`,
       ...fingerprints.map((fingerprint) => `  ${fingerprint}`),
       'It is the right one if "mesoctl security show" on a master says the same. Is it? [y/N] ',
     ].join('\n'),
   );
-  if (/^y(es)?$/i.test((await console.readLine())?.trim() ?? '')) return shown;
+  if (/^y(es)?$/i.test((await console.readLine())?.trim() ?? '')) return presented;
   throw unknown(`the authority of ${name} is not trusted: nothing was said to it`, []);
 }
 
@@ -175,7 +175,7 @@ async function findToken(
     });
   if (user !== undefined) {
     const { tokenByPassword } = await import('./password-login.js');
-    return tokenByPassword({ user, password: await askSecret(`Password of ${user}: `, console) }, cluster, timeoutMs);
+    return tokenByPassword({ user, password: await promptSecret(`Password of ${user}: `, console) }, cluster, timeoutMs);
   }
   if (tokenFile === undefined && !console.canAsk)
     throw new MesoError('BAD_INPUT', 'there is no terminal to type a token', {
@@ -184,14 +184,14 @@ async function findToken(
   // A token that is entered on a terminal is never echoed.
   const text =
     tokenFile === undefined || (tokenFile === '-' && console.canAsk)
-      ? await askSecret('Token (mct_...): ', console)
+      ? await promptSecret('Token (mct_...): ', console)
       : tokenFile === '-'
         ? await readText(process.stdin)
         : await readTextFile(tokenFile).catch((error: Error) => {
             throw new MesoError('BAD_INPUT', `--token-file: ${error.message}`, { cause: error });
           });
-  const token = pastedToken(text);
-  const problem = problemOfToken(token);
+  const token = normalizePastedToken(text);
+  const problem = validateAccessToken(token);
   if (problem === undefined) return token;
   throw new MesoError('BAD_INPUT', `what was given ${problem}`, {
     suggestions: ['on a master: mesoctl token create --user NAME'],
@@ -201,7 +201,7 @@ async function findToken(
 /**
  * Picks an unused context name from the cluster name or the master's hostname. Throws BAD_INPUT if none is available.
  */
-async function nameFor(
+async function chooseContextName(
   client: OperatorClient,
   [master]: readonly Address[],
   env: NodeJS.ProcessEnv,

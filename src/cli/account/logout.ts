@@ -2,10 +2,10 @@
 
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
-import type { Context } from '../context/contexts.js';
-import { type AccountSession, askAccounts } from './account-calls.js';
-import { forgetToken, sharersOf } from './saved-login.js';
-import { idOf } from './tokens.js';
+import type { ClusterContext } from '../context/contexts.js';
+import { type AccountSession, callAccountApi } from './account-calls.js';
+import { removeSavedToken, contextsSharingToken } from './saved-login.js';
+import { parseTokenId } from './tokens.js';
 
 /** Logs out of the session's context. `authorization` is the Authorization header that contains the token. */
 export async function logOut(
@@ -15,15 +15,15 @@ export async function logOut(
 ): Promise<void> {
   const { console } = session;
   if (context?.tokenFile === undefined) throw notLoggedIn(context);
-  const sharers = await sharersOf(context, env);
+  const sharers = await contextsSharingToken(context, env);
   if (sharers.length > 0) {
-    await forgetToken(context, { isShared: true }, env);
+    await removeSavedToken(context, { isShared: true }, env);
     await console.print(`Logged out of ${context.name}\n`);
     console.say(`The token still counts: ${sharers.join(', ')} uses it as well.`);
     return;
   }
-  const id = idOf(authorization?.replace(/^Bearer /, '') ?? '');
-  const problem = await askAccounts(
+  const id = parseTokenId(authorization?.replace(/^Bearer /, '') ?? '');
+  const problem = await callAccountApi(
     { type: 'DELETE_TOKEN', delete_token: { id } },
     'tokens',
     'the logout',
@@ -32,7 +32,7 @@ export async function logOut(
     () => undefined,
     (error: unknown) => error,
   );
-  await forgetToken(context, { isShared: false }, env);
+  await removeSavedToken(context, { isShared: false }, env);
   await console.print(`Logged out of ${context.name}\n`);
   // A token that the master no longer recognizes needs no revocation.
   const isGone = problem === undefined || (problem instanceof MesoError && GONE.has(problem.code));
@@ -44,7 +44,7 @@ export async function logOut(
 
 const GONE: ReadonlySet<string> = new Set(['NOT_AUTHENTICATED', 'AUTH_EXPIRED', 'NOT_FOUND']);
 
-function notLoggedIn(context: Context | undefined): MesoError {
+function notLoggedIn(context: ClusterContext | undefined): MesoError {
   const what = context === undefined ? 'no context is in use' : `nobody is logged in to ${context.name}`;
   return new MesoError('NOT_FOUND', `${what}: there is nothing to end`, { suggestions: ['mesoctl context list'] });
 }

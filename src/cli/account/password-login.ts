@@ -24,7 +24,7 @@ export async function tokenByPassword(
   timeoutMs: number,
 ): Promise<string> {
   const route = new LeaderRoute({ masters, access: { authorities } });
-  const ask = async (path: string, what: string, body: object, headers: Readonly<Record<string, string>> = {}) => {
+  const post = async (path: string, what: string, body: object, headers: Readonly<Record<string, string>> = {}) => {
     const response = await route.send({
       what,
       path: `${PATH}${path}`,
@@ -33,31 +33,31 @@ export async function tokenByPassword(
       responseTimeoutMs: timeoutMs,
       isRepeatable: false,
     });
-    if (response.status !== 200) throw await refusalOf(response, what);
+    if (response.status !== 200) throw await loginError(response, what);
     const text = await readBody(response, { maxBytes: MAX_BYTES, timeoutMs });
     return {
       headers: response.headers,
       answer: JSON.parse(text.toString('utf8') || '{}') as Readonly<Record<string, unknown>>,
     };
   };
-  const { answer, headers } = await ask('/login', 'the login', credentials);
+  const { answer, headers } = await post('/login', 'the login', credentials);
   const cookie = headers['set-cookie']?.[0]?.split(';', 1)[0];
   if (cookie === undefined || typeof answer.key !== 'string')
     throw new MesoError('PROTOCOL', 'the login was answered without a session');
   const session = { Cookie: cookie, 'Mesoctl-Key': answer.key };
-  const created = await ask(
+  const created = await post(
     '',
     'CREATE_TOKEN',
     { type: 'CREATE_TOKEN', create_token: { user: credentials.user } },
     session,
   );
   const { secret } = (created.answer.created_token ?? {}) as { readonly secret?: unknown };
-  await ask('/logout', 'the logout', {}, session).catch(() => undefined);
+  await post('/logout', 'the logout', {}, session).catch(() => undefined);
   if (typeof secret !== 'string') throw new MesoError('PROTOCOL', 'the master answered CREATE_TOKEN without a token');
   return secret;
 }
 
-async function refusalOf(response: HttpResponse, what: string): Promise<MesoError> {
+async function loginError(response: HttpResponse, what: string): Promise<MesoError> {
   const error = await errorOfResponse(response, what);
   return error.code === 'NOT_AUTHENTICATED' && what === 'the login'
     ? new MesoError('NOT_AUTHENTICATED', 'that user does not have that password', {

@@ -3,10 +3,10 @@ import { mkdir, rm } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { isRejection } from '../../base/rejection.js';
 import type { Address } from '../../net/address.js';
-import { writeError } from '../context/change-config.js';
+import { configWriteError } from '../context/change-config.js';
 import { setLogin } from '../context/change-contexts.js';
 import { configPath, loadContexts } from '../context/choose-cluster.js';
-import { type Context, parseContext } from '../context/contexts.js';
+import { type ClusterContext, parseContext } from '../context/contexts.js';
 import { rewriteFile } from '../context/rewrite-file.js';
 
 export interface SavedLogin {
@@ -32,13 +32,13 @@ export async function saveLogin(
     await rewriteFile(join(directory, files.ca), () => `${authorities.map((pem) => pem.trim()).join('\n')}\n`);
     await rewriteFile(join(directory, files.token_file), () => `${token}\n`);
   } catch (error) {
-    throw writeError(directory, error);
+    throw configWriteError(directory, error);
   }
   return setLogin(name, { masters, files }, env);
 }
 
 /** Returns the names of the other contexts that use the same token file. */
-export async function sharersOf({ name, tokenFile }: Context, env: NodeJS.ProcessEnv): Promise<readonly string[]> {
+export async function contextsSharingToken({ name, tokenFile }: ClusterContext, env: NodeJS.ProcessEnv): Promise<readonly string[]> {
   const pathOf = (file: string) => resolve(dirname(configPath(env)), file);
   const { entries } = await loadContexts(env);
   return [...entries].flatMap(([other, value]) => {
@@ -56,8 +56,8 @@ export async function sharersOf({ name, tokenFile }: Context, env: NodeJS.Proces
  * Removes the token from a context, and deletes its file unless `isShared` is set. The CA stays trusted, so the next
  * login prompts only for a token.
  */
-export async function forgetToken(
-  { name, tokenFile }: Context,
+export async function removeSavedToken(
+  { name, tokenFile }: ClusterContext,
   { isShared }: { readonly isShared: boolean },
   env: NodeJS.ProcessEnv,
 ): Promise<void> {

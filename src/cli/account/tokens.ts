@@ -9,10 +9,10 @@ import { parseDuration } from '../../base/text/duration.js';
 import { sh } from '../../base/text/shell-word.js';
 import { sanitize } from '../../views/text/width.js';
 import type { CreateToken, Token } from '../../wire/gen/mesoctl-security.js';
-import { formatDocument, type OutputForm } from '../output-form.js';
+import { formatDocument, type OutputFormat } from '../output-form.js';
 import { formatTable } from '../table.js';
-import { type AccountSession, askAccounts, askForToken, masterText } from './account-calls.js';
-import { endText, tokenRecord } from './account-records.js';
+import { type AccountSession, callAccountApi, requestNewToken, formatMasterAddress } from './account-calls.js';
+import { formatRelativeTime, tokenRecord } from './account-records.js';
 
 export interface CreateTokenOptions {
   readonly user: string | undefined;
@@ -29,16 +29,16 @@ export interface CreateTokenOptions {
 
 export async function createToken(options: CreateTokenOptions, session: AccountSession): Promise<void> {
   const { client, console, nowMs } = session;
-  const { secret, token } = await askForToken(requestOf(options), session);
+  const { secret, token } = await requestNewToken(requestOf(options), session);
   if (options.json) return console.print(await formatDocument('json', { secret, ...tokenRecord(token) }));
   await console.print(`${secret}\n`);
-  const end = token.expires_at === undefined ? 'It never ends' : `It ends ${endText(token.expires_at, nowMs() / 1000)}`;
+  const end = token.expires_at === undefined ? 'It never ends' : `It ends ${formatRelativeTime(token.expires_at, nowMs() / 1000)}`;
   const uses =
     token.uses_left === undefined
       ? ''
       : `, after ${token.uses_left === 1 ? 'one use' : `${token.uses_left} uses`} at the latest`;
   console.say(
-    `${end}${uses}, and is shown this once. ${token.driver === true ? driverText(token) : whereTo(options, secret, masterText(client))}`,
+    `${end}${uses}, and is shown this once. ${token.driver === true ? driverTokenInstructions(token) : usageInstructions(options, secret, formatMasterAddress(client))}`,
   );
   return undefined;
 }
@@ -80,12 +80,12 @@ function ttlFrom(text: string | undefined): number | undefined {
   return ms / 1000;
 }
 
-export function driverText({ user = '' }: Token): string {
+export function driverTokenInstructions({ user = '' }: Token): string {
   return `Give the framework ${sanitize(user)} as its principal, and the token as its secret.`;
 }
 
 /** Returns instructions for using the token, with a command to paste. */
-function whereTo({ join, user }: CreateTokenOptions, secret: string, master: string): string {
+function usageInstructions({ join, user }: CreateTokenOptions, secret: string, master: string): string {
   if (join === 'agent') return `On the new machine:\n${sh`mesoctl agent join ${master} --token ${secret}`}`;
   if (join === 'master')
     return `On the new machine:\n${sh`mesoctl master start --ip IP --join HOST:RAFT_PORT --token ${secret}`}`;
@@ -93,12 +93,12 @@ function whereTo({ join, user }: CreateTokenOptions, secret: string, master: str
 }
 
 export async function listTokens(
-  { form, user }: { readonly form: OutputForm; readonly user: string | undefined },
+  { form, user }: { readonly form: OutputFormat; readonly user: string | undefined },
   session: AccountSession,
 ): Promise<void> {
   const { console, nowMs } = session;
   const tokens =
-    (await askAccounts({ type: 'LIST_TOKENS', list_tokens: { user } }, 'tokens', 'the list of tokens', session)) ?? [];
+    (await callAccountApi({ type: 'LIST_TOKENS', list_tokens: { user } }, 'tokens', 'the list of tokens', session)) ?? [];
   if (form === 'json' || form === 'yaml') return console.print(await formatDocument(form, tokens.map(tokenRecord)));
   if (tokens.length === 0) console.say('No tokens. Try: mesoctl token create');
   else if (form === 'name') await console.print(`${tokens.map(({ id }) => id).join('\n')}\n`);
@@ -110,9 +110,9 @@ function tableOf(tokens: readonly Token[], now: number): string {
   const rows = tokens.map((token) => [
     token.id,
     purposeOf(token),
-    endText(token.expires_at, now),
+    formatRelativeTime(token.expires_at, now),
     token.uses_left === undefined ? '' : String(token.uses_left),
-    token.created_at === undefined ? '' : endText(token.created_at, now),
+    token.created_at === undefined ? '' : formatRelativeTime(token.created_at, now),
     sanitize(token.created_by ?? ''),
   ]);
   return `${formatTable(['ID', 'FOR', 'ENDS', 'USES LEFT', 'CREATED', 'BY'], rows).join('\n')}\n`;
@@ -127,14 +127,14 @@ function purposeOf({ driver, join, session, user }: Token): string {
 /** Deletes tokens by ID or by full secret, so that a token leaked in a log can be pasted as is. */
 export async function deleteTokens(references: readonly string[], session: AccountSession): Promise<void> {
   for (const reference of references) {
-    const id = idOf(reference);
-    await askAccounts({ type: 'DELETE_TOKEN', delete_token: { id } }, 'tokens', `the answer about ${id}`, session);
+    const id = parseTokenId(reference);
+    await callAccountApi({ type: 'DELETE_TOKEN', delete_token: { id } }, 'tokens', `the answer about ${id}`, session);
     await session.console.print(`Deleted ${id}\n`);
   }
 }
 
 /** Extracts the ID from a token or token ID, so that the secret is never sent or printed. Throws BAD_INPUT. */
-export function idOf(reference: string): string {
+export function parseTokenId(reference: string): string {
   const id = /^(?:mc[tj]_)?([a-z0-9]{10})(?:\.|$)/.exec(reference.trim())?.[1];
   if (id !== undefined) return id;
   throw new MesoError('BAD_INPUT', 'that is no token: write its id, as "token list" shows it', {

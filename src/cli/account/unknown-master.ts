@@ -6,37 +6,37 @@
 import { X509Certificate } from 'node:crypto';
 import { MesoError, messageOf } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
-import { reasonOf } from '../../client/http-request.js';
+import { describeSocketError } from '../../client/http-request.js';
 import { type Address, formatAddress } from '../../net/address.js';
 import { dial, encryptUnverified } from '../../net/dial.js';
 import { speaksNoTls } from '../../net/trust.js';
 import { certificatesIn } from '../../security/certificates/pem.js';
-import { askOver } from '../context/ask-over.js';
+import { sendSocketRequest } from '../context/ask-over.js';
 
 const PATH = '/api/mesoctl/v1/ca';
-const PATIENCE_MS = 5_000;
+const TIMEOUT_MS = 5_000;
 
 /**
  * Returns the CA certificates as PEM, newest first. `former` includes retired CAs that still have a trust path to the
  * newest. Throws REFUSED if the master is unsecured, and NO_MASTER if it does not respond.
  */
-export async function askAuthorities(address: Address, { former = false } = {}): Promise<readonly string[]> {
+export async function fetchUnverifiedCas(address: Address, { former = false } = {}): Promise<readonly string[]> {
   const name = formatAddress(address);
   const plain = dial(address);
-  const question = {
+  const request = {
     method: 'GET',
     path: former ? `${PATH}?former` : PATH,
     host: name,
     address,
-    timeoutMs: PATIENCE_MS,
+    timeoutMs: TIMEOUT_MS,
   } as const;
-  const asked = askOver(encryptUnverified(plain), question).finally(() => plain.destroy());
-  const { status, text } = await asked.catch((error: NodeJS.ErrnoException) => {
+  const response = sendSocketRequest(encryptUnverified(plain), request).finally(() => plain.destroy());
+  const { status, text } = await response.catch((error: NodeJS.ErrnoException) => {
     if (speaksNoTls(error))
       throw new MesoError('REFUSED', `${name} is open: it asks nobody who they are`, {
         suggestions: [sh`mesoctl context add NAME --master ${name}`, sh`mesoctl --master ${name} task list`],
       });
-    throw new MesoError('NO_MASTER', `${name}: ${reasonOf(error)}`, {
+    throw new MesoError('NO_MASTER', `${name}: ${describeSocketError(error)}`, {
       cause: error,
       suggestions: ['mesoctl context test'],
     });

@@ -5,17 +5,17 @@ import { sh } from '../../base/text/shell-word.js';
 import { sanitize } from '../../views/text/width.js';
 import type { SetUser, User } from '../../wire/gen/mesoctl-security.js';
 import { type ConfirmOptions, confirm } from '../confirm.js';
-import { formatDocument, type OutputForm } from '../output-form.js';
+import { formatDocument, type OutputFormat } from '../output-form.js';
 import { formatTable } from '../table.js';
-import { type AccountSession, askAccounts, askForToken, masterText } from './account-calls.js';
-import { endText, type LevelWord, levelOf, levelWord, namesText, tokenRecord, userRecord } from './account-records.js';
-import { askPassword } from './ask-secret.js';
-import { driverText } from './tokens.js';
+import { type AccountSession, callAccountApi, requestNewToken, formatMasterAddress } from './account-calls.js';
+import { formatRelativeTime, type AccessLevelName, parseAccessLevel, accessLevelName, formatAllowedNames, tokenRecord, userRecord } from './account-records.js';
+import { promptNewPassword } from './ask-secret.js';
+import { driverTokenInstructions } from './tokens.js';
 
 export interface UserSettings {
   readonly name: string;
   /** Access level. Undefined leaves it unchanged. */
-  readonly level: LevelWord | undefined;
+  readonly level: AccessLevelName | undefined;
   /** Comma-separated roles that the user may use. An empty string allows all roles. */
   readonly role: string | undefined;
   readonly runAs: string | undefined;
@@ -31,7 +31,7 @@ export async function createUser(
   const { client, console } = session;
   const { name } = settings;
   const user = await setUser(settings, true, session);
-  const { secret, token } = await askForToken({ user: name, driver: settings.driver || undefined }, session);
+  const { secret, token } = await requestNewToken({ user: name, driver: settings.driver || undefined }, session);
   if (settings.json) {
     await console.print(
       await formatDocument('json', { ...userRecord(user), token: { secret, ...tokenRecord(token) } }),
@@ -39,12 +39,12 @@ export async function createUser(
     return;
   }
   console.say(
-    `Created ${name} (${levelWord(user.level)}). This is the token, shown once; it ends ${endText(token.expires_at, session.nowMs() / 1000)}:`,
+    `Created ${name} (${accessLevelName(user.level)}). This is the token, shown once; it ends ${formatRelativeTime(token.expires_at, session.nowMs() / 1000)}:`,
   );
   await console.print(`${secret}\n`);
   warnIfMayBeRoot(user, session);
-  const login = `${name} types: ${sh`mesoctl login ${masterText(client)}`}    and pastes it`;
-  console.say(token.driver === true ? driverText(token) : login);
+  const login = `${name} types: ${sh`mesoctl login ${formatMasterAddress(client)}`}    and pastes it`;
+  console.say(token.driver === true ? driverTokenInstructions(token) : login);
 }
 
 export async function changeUser(settings: UserSettings, session: AccountSession): Promise<void> {
@@ -66,13 +66,13 @@ async function setUser(
   const set_user: SetUser = {
     name,
     create,
-    level: level && levelOf(level),
+    level: level && parseAccessLevel(level),
     roles: namesFrom(role),
     run_as: namesFrom(runAs),
-    password: password === undefined ? undefined : password ? await askPassword(name, session.console) : '',
+    password: password === undefined ? undefined : password ? await promptNewPassword(name, session.console) : '',
   };
   const [user] =
-    (await askAccounts({ type: 'SET_USER', set_user }, 'users', `the answer about ${name}`, session)) ?? [];
+    (await callAccountApi({ type: 'SET_USER', set_user }, 'users', `the answer about ${name}`, session)) ?? [];
   if (user === undefined) throw new MesoError('PROTOCOL', 'the master answered SET_USER without a user');
   return user;
 }
@@ -96,11 +96,11 @@ function warnIfMayBeRoot({ level, name, roles = [], run_as = [] }: User, { conso
 }
 
 function sentenceOf({ level, name, roles, run_as }: User): string {
-  const runs = level === 'VIEW' ? 'runs no tasks' : `runs tasks as ${namesText(run_as)}`;
-  return `${name}: ${levelWord(level)}, roles ${namesText(roles)}, ${runs}`;
+  const runs = level === 'VIEW' ? 'runs no tasks' : `runs tasks as ${formatAllowedNames(run_as)}`;
+  return `${name}: ${accessLevelName(level)}, roles ${formatAllowedNames(roles)}, ${runs}`;
 }
 
-export async function listUsers(form: OutputForm, session: AccountSession): Promise<void> {
+export async function listUsers(form: OutputFormat, session: AccountSession): Promise<void> {
   const { console, nowMs } = session;
   const users = await readUsers(session);
   if (form === 'json' || form === 'yaml') return console.print(await formatDocument(form, users.map(userRecord)));
@@ -110,7 +110,7 @@ export async function listUsers(form: OutputForm, session: AccountSession): Prom
   return undefined;
 }
 
-export async function showUser(name: string, form: OutputForm, session: AccountSession): Promise<void> {
+export async function showUser(name: string, form: OutputFormat, session: AccountSession): Promise<void> {
   const { console, nowMs } = session;
   const user = await findUser(name, session);
   if (form === 'json' || form === 'yaml') return console.print(await formatDocument(form, userRecord(user)));
@@ -126,7 +126,7 @@ export async function deleteUser(options: DeleteUserOptions, session: AccountSes
   const { name } = await findUser(options.name, session);
   const items = ['its tokens count no more; tasks that it launched run on'];
   if (!(await confirm({ text: `Delete the user ${name}?`, items, hasDryRun: false }, options, session))) return 1;
-  await askAccounts({ type: 'DELETE_USER', delete_user: { name } }, 'users', `the answer about ${name}`, session);
+  await callAccountApi({ type: 'DELETE_USER', delete_user: { name } }, 'users', `the answer about ${name}`, session);
   await session.console.print(`Deleted ${name}\n`);
   return 0;
 }
@@ -150,17 +150,17 @@ async function findUser(name: string, session: AccountSession): Promise<User> {
 }
 
 async function readUsers(session: AccountSession): Promise<readonly User[]> {
-  return (await askAccounts({ type: 'LIST_USERS' }, 'users', 'the list of users', session)) ?? [];
+  return (await callAccountApi({ type: 'LIST_USERS' }, 'users', 'the list of users', session)) ?? [];
 }
 
 function tableOf(users: readonly User[], now: number): string {
   const rows = users.map((user) => [
     sanitize(user.name),
-    levelWord(user.level) ?? '',
-    namesText(user.roles),
-    user.level === 'VIEW' ? '' : namesText(user.run_as),
+    accessLevelName(user.level) ?? '',
+    formatAllowedNames(user.roles),
+    user.level === 'VIEW' ? '' : formatAllowedNames(user.run_as),
     user.has_password === true ? 'yes' : '',
-    user.created_at === undefined ? '' : endText(user.created_at, now),
+    user.created_at === undefined ? '' : formatRelativeTime(user.created_at, now),
   ]);
   return `${formatTable(['NAME', 'LEVEL', 'ROLES', 'RUN AS', 'PASSWORD', 'CREATED'], rows).join('\n')}\n`;
 }

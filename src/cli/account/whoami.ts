@@ -2,14 +2,14 @@
 import { sh } from '../../base/text/shell-word.js';
 import { sanitize } from '../../views/text/width.js';
 import type { WhoAmI } from '../../wire/gen/mesoctl-security.js';
-import { formatDocument, type OutputForm } from '../output-form.js';
+import { formatDocument, type OutputFormat } from '../output-form.js';
 import { formatTable } from '../table.js';
-import { type AccountSession, askAccounts, masterText } from './account-calls.js';
-import { callerRecord, endText, levelWord, namesText } from './account-records.js';
+import { type AccountSession, callAccountApi, formatMasterAddress } from './account-calls.js';
+import { callerRecord, formatRelativeTime, accessLevelName, formatAllowedNames } from './account-records.js';
 
-export async function whoAmI(form: OutputForm, session: AccountSession): Promise<void> {
+export async function whoAmI(form: OutputFormat, session: AccountSession): Promise<void> {
   const { console, nowMs } = session;
-  const caller = (await askAccounts({ type: 'WHOAMI' }, 'whoami', 'the answer', session)) ?? { security: 'off' };
+  const caller = (await callAccountApi({ type: 'WHOAMI' }, 'whoami', 'the answer', session)) ?? { security: 'off' };
   if (form === 'json' || form === 'yaml') return console.print(await formatDocument(form, callerRecord(caller)));
   if (form === 'name') return console.print(`${caller.principal ?? ''}\n`);
   if (caller.principal === undefined) {
@@ -17,7 +17,7 @@ export async function whoAmI(form: OutputForm, session: AccountSession): Promise
     console.say(
       isOpen ? 'This cluster is open: it asks nobody who they are.' : 'Nobody: the masters were shown nothing.',
     );
-    if (!isOpen) console.say(`Try: ${sh`mesoctl login ${masterText(session.client)}`}`);
+    if (!isOpen) console.say(`Try: ${sh`mesoctl login ${formatMasterAddress(session.client)}`}`);
     return undefined;
   }
   await console.print(
@@ -27,6 +27,6 @@ export async function whoAmI(form: OutputForm, session: AccountSession): Promise
 }
 
 function cellsOf({ expires_at, level, principal = '', roles, run_as }: WhoAmI, now: number): readonly string[] {
-  const runAs = level === 'VIEW' ? '' : namesText(run_as);
-  return [sanitize(principal), levelWord(level) ?? '', namesText(roles), runAs, endText(expires_at, now)];
+  const runAs = level === 'VIEW' ? '' : formatAllowedNames(run_as);
+  return [sanitize(principal), accessLevelName(level) ?? '', formatAllowedNames(roles), runAs, formatRelativeTime(expires_at, now)];
 }

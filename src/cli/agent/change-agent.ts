@@ -10,9 +10,9 @@ import { sh } from '../../base/text/shell-word.js';
 import type * as master from '../../wire/gen/master.js';
 import type { Agent } from '../../wire/gen/mesoctl-api.js';
 import { clusterNameOf } from '../cluster/cluster-name.js';
-import { AGENT_REFERENCE, findOne } from '../cluster/find-one.js';
+import { AGENT_REFERENCE, resolveReference } from '../cluster/find-one.js';
 import { sendChange } from '../cluster/send-change.js';
-import { type Session, withinTimeout } from '../cluster/session.js';
+import { type ClusterSession, withinTimeout } from '../cluster/session.js';
 import { confirm, confirmByName } from '../confirm.js';
 import { warnAboutDrain } from './drain-warning.js';
 
@@ -41,15 +41,15 @@ interface ChangeResult {
 }
 
 /** Returns the exit status. */
-export async function changeAgent(change: AgentChange, options: ChangeAgentOptions, session: Session): Promise<number> {
+export async function changeAgent(change: AgentChange, options: ChangeAgentOptions, session: ClusterSession): Promise<number> {
   const { client, console, timeoutMs } = session;
   const { agent } = await withinTimeout(timeoutMs, 'the agent', (signal) =>
-    findOne(client, AGENT_REFERENCE, options.reference, { signal, isCareful: isFinal(change) }),
+    resolveReference(client, AGENT_REFERENCE, options.reference, { signal, isCareful: isIrreversible(change) }),
   );
   if (agent === undefined) throw new MesoError('PROTOCOL', 'the master answered FIND without an agent');
   const { dryRun } = options;
   if (change.kind === 'drain') await warnAboutDrain(agent, session);
-  if (!dryRun && !(await mayChange(agent, change, options, session))) return 1;
+  if (!dryRun && !(await confirmChange(agent, change, options, session))) return 1;
   const look = sh`mesoctl agent show ${agent.agent_id.value}`;
   await sendChange(callOf(agent, change), { dryRun, look }, session);
   const result: ChangeResult = {
@@ -64,24 +64,24 @@ export async function changeAgent(change: AgentChange, options: ChangeAgentOptio
 }
 
 /** Whether the change removes the agent permanently. */
-function isFinal(change: AgentChange): boolean {
+function isIrreversible(change: AgentChange): boolean {
   return change.kind === 'gone' || (change.kind === 'drain' && change.markGone);
 }
 
-async function mayChange(
+async function confirmChange(
   agent: Agent,
   change: AgentChange,
   options: ChangeAgentOptions,
-  session: Session,
+  session: ClusterSession,
 ): Promise<boolean> {
   const tasks = agent.usage?.tasks ?? 0;
-  if (!isFinal(change) && (change.kind !== 'drain' || tasks === 0)) return true;
+  if (!isIrreversible(change) && (change.kind !== 'drain' || tasks === 0)) return true;
   const cluster = await clusterNameOf(session);
-  const fate = tasks === 0 ? [] : [`${formatCounted(tasks, 'task')} ${tasks === 1 ? 'is' : 'are'} killed`];
-  if (!isFinal(change))
-    return confirm({ text: `Drain ${nameOf(agent)} on ${cluster}?`, items: fate }, options, session);
+  const consequences = tasks === 0 ? [] : [`${formatCounted(tasks, 'task')} ${tasks === 1 ? 'is' : 'are'} killed`];
+  if (!isIrreversible(change))
+    return confirm({ text: `Drain ${nameOf(agent)} on ${cluster}?`, items: consequences }, options, session);
   const text = `${change.kind === 'gone' ? 'Mark' : 'Drain and mark'} ${nameOf(agent)} on ${cluster} gone?`;
-  const items = [...fate, 'the agent never comes back; its volumes are lost to the cluster'];
+  const items = [...consequences, 'the agent never comes back; its volumes are lost to the cluster'];
   const name = agent.hostname ?? agent.agent_id.value;
   if (options.yes && options.confirm === undefined)
     throw new MesoError('BAD_INPUT', `${text} --yes does not answer this: nothing was done.`, {

@@ -7,14 +7,14 @@ import { MesoError, type MesoErrorCode } from '../../base/error.js';
 import { systemRandom } from '../../base/system/random.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { FilePart } from '../../client/agent-client.js';
-import { openAgent } from '../../client/agent-place.js';
+import { createAgentClient } from '../../client/agent-place.js';
 import { BackOff, pause } from '../../client/back-off.js';
 import { type FileSource, LogFollower } from '../../client/log-follower.js';
-import { findAgentAddress, RoamingAgent } from '../../client/roaming-agent.js';
+import { findAgentAddress, RelocatingAgentClient } from '../../client/roaming-agent.js';
 import { formatAddress } from '../../net/address.js';
 import { sanitize } from '../../views/text/width.js';
-import { AGENT_REFERENCE, findOne } from '../cluster/find-one.js';
-import { type Session, withinTimeout } from '../cluster/session.js';
+import { AGENT_REFERENCE, resolveReference } from '../cluster/find-one.js';
+import { type ClusterSession, withinTimeout } from '../cluster/session.js';
 import { Interrupts } from '../interrupts.js';
 import { lastLines } from '../task/last-lines.js';
 import { openOutput } from '../task/output.js';
@@ -39,28 +39,28 @@ const NAME = 'log';
 const POLL_MS = 250;
 const RETRY = { firstMs: 250, maxMs: 5_000 };
 /** Error codes that occur while a daemon is down or starting. */
-const AWAY: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>(['CONNECTION_LOST', 'NO_LEADER', 'NO_MASTER']);
+const UNAVAILABLE_CODES: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>(['CONNECTION_LOST', 'NO_LEADER', 'NO_MASTER']);
 
 /** Returns the exit status. */
-export async function showAgentLog(reference: string, options: DaemonLogOptions, session: Session): Promise<number> {
+export async function showAgentLog(reference: string, options: DaemonLogOptions, session: ClusterSession): Promise<number> {
   const { client, timeoutMs } = session;
   const { agent } = await withinTimeout(timeoutMs, 'the agent', (signal) =>
-    findOne(client, AGENT_REFERENCE, reference, { signal }),
+    resolveReference(client, AGENT_REFERENCE, reference, { signal }),
   );
   const id = agent?.agent_id.value ?? '';
   const hostname = sanitize(agent?.hostname ?? id);
   if (agent?.ip === undefined || agent.port === undefined) throw unreachable(hostname, 'nobody knows its address');
-  const files = new RoamingAgent({
+  const files = new RelocatingAgentClient({
     address: { host: agent.ip, port: agent.port },
     find: () => findAgentAddress(client, id),
-    connect: (address) => openAgent(client, { ...address, agentId: id }),
+    connect: (address) => createAgentClient(client, { ...address, agentId: id }),
   });
   const read: Daemon['read'] = (offset, signal) => files.readFile('/slave/log', offset, undefined, signal);
   try {
     const name = `the agent on ${hostname}`;
     return await showLog({ name, hostname, kind: 'agent', read }, options, session);
   } catch (error) {
-    if (!isAwayError(error)) throw error;
+    if (!isUnavailableError(error)) throw error;
     throw unreachable(hostname, error.message);
   } finally {
     files.close();
@@ -68,7 +68,7 @@ export async function showAgentLog(reference: string, options: DaemonLogOptions,
 }
 
 /** Prints the log of the leading master and returns the exit status. */
-export async function showMasterLog(options: DaemonLogOptions, session: Session): Promise<number> {
+export async function showMasterLog(options: DaemonLogOptions, session: ClusterSession): Promise<number> {
   const { client, timeoutMs } = session;
   const { master_info } = await withinTimeout(timeoutMs, 'the leader', (signal) => client.getInfo({ signal }));
   const hostname = sanitize(master_info.hostname ?? master_info.id);
@@ -88,11 +88,11 @@ export async function showMasterLog(options: DaemonLogOptions, session: Session)
   return showLog({ name: `the master on ${hostname}`, hostname, kind: 'master', read }, options, session);
 }
 
-function addressText({ master }: Session['client']): string {
+function addressText({ master }: ClusterSession['client']): string {
   return master === undefined ? '' : formatAddress(master);
 }
 
-async function showLog(daemon: Daemon, { follow, tail }: DaemonLogOptions, { console }: Session): Promise<number> {
+async function showLog(daemon: Daemon, { follow, tail }: DaemonLogOptions, { console }: ClusterSession): Promise<number> {
   const interrupts = new Interrupts(1);
   const stopped = interrupts.stage(0);
   const { write } = openOutput(interrupts);
@@ -122,13 +122,13 @@ interface CopyJob {
 
 async function copyLog(follower: LogFollower, { daemon, follow, stopped, say, write }: CopyJob): Promise<void> {
   const retry = new BackOff(RETRY, systemRandom);
-  let isAway = false;
+  let isUnavailable = false;
   let hasRead = false;
   while (!stopped.aborted) {
     try {
       const { data, isAtEnd, skipped } = await follower.step();
-      if (isAway) say(`${daemon.name} answers again`);
-      isAway = false;
+      if (isUnavailable) say(`${daemon.name} answers again`);
+      isUnavailable = false;
       hasRead = true;
       retry.reset();
       if (skipped) say('the file began anew: what was written just before may be missing');
@@ -136,9 +136,9 @@ async function copyLog(follower: LogFollower, { daemon, follow, stopped, say, wr
       if (isAtEnd && !follow) return;
       if (isAtEnd) await pause(POLL_MS, stopped);
     } catch (error) {
-      if (!follow || !hasRead || !isAwayError(error)) throw error;
-      if (!isAway) say(`${daemon.name} does not answer (${error.message.replace(/\.$/, '')}): waiting for it`);
-      isAway = true;
+      if (!follow || !hasRead || !isUnavailableError(error)) throw error;
+      if (!isUnavailable) say(`${daemon.name} does not answer (${error.message.replace(/\.$/, '')}): waiting for it`);
+      isUnavailable = true;
       await pause(retry.nextMs(), stopped);
     }
   }
@@ -155,8 +155,8 @@ function sourceOf({ read }: Daemon, signal: AbortSignal): FileSource {
   };
 }
 
-function isAwayError(error: unknown): error is MesoError {
-  return error instanceof MesoError && AWAY.has(error.code);
+function isUnavailableError(error: unknown): error is MesoError {
+  return error instanceof MesoError && UNAVAILABLE_CODES.has(error.code);
 }
 
 function isMissing(error: unknown): boolean {

@@ -4,13 +4,13 @@ import { formatCounted } from '../../base/text/format.js';
 import { sanitize } from '../../views/text/width.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import { isTerminal } from '../../wire/task-state.js';
-import { type Session, withinTimeout } from '../cluster/session.js';
+import { type ClusterSession, withinTimeout } from '../cluster/session.js';
 
 /** Singularity's enum of reasons has every other reason that masters and agents send. Its documentation and its image use this name. */
 const AFFECTED_NAME = /singularity/i;
 
 /** Prints one warning for each affected framework that has tasks on the agent. A failed lookup does not prevent the drain. */
-export async function warnAboutDrain(agent: api.Agent, session: Session): Promise<void> {
+export async function warnAboutDrain(agent: api.Agent, session: ClusterSession): Promise<void> {
   if ((agent.usage?.tasks ?? 0) === 0) return;
   try {
     const frameworks = await readMatching(session, 'FRAMEWORKS', ({ frameworks: all = [] }) =>
@@ -44,7 +44,7 @@ function warningText(name: string, tasks: number): string {
 
 /** Reads one snapshot and keeps only what `select` returns, because a cluster may have a million tasks. */
 function readMatching<Item>(
-  { client, timeoutMs }: Session,
+  { client, timeoutMs }: ClusterSession,
   kind: api.Kind,
   select: (snapshot: NonNullable<api.Event['snapshot']>) => readonly Item[],
 ): Promise<readonly Item[]> {

@@ -4,7 +4,7 @@ import { MesoError } from '../../base/error.js';
 import { parseMegabytes } from '../../base/text/size.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
 import { givenImageOptions, withImageOptions } from '../../services/spec/image-options.js';
-import { badFlag, checkFlag } from '../bad-flag.js';
+import { invalidFlagError, checkFlag } from '../bad-flag.js';
 import { type ImageInput, parseImageOptions } from '../launch/image-request.js';
 import { parseEnvironment } from '../launch/task-request.js';
 import { parseCpus } from '../launch/task-resources.js';
@@ -39,10 +39,10 @@ type Setting = readonly [name: string, value: string | undefined];
 export type AppEdit = (spec: AppSpec) => Json;
 
 /** Throws BAD_INPUT naming the flag. */
-export function parseEdit(input: AppEditInput, ownEnv: NodeJS.ProcessEnv): AppEdit {
+export function parseAppEdit(input: AppEditInput, ownEnv: NodeJS.ProcessEnv): AppEdit {
   const { cpus, disk, gpus, grace, hostUser, image, mem, user, words } = input;
   const empty = (['image', 'user'] as const).find((name) => input[name] === '');
-  if (empty !== undefined) throw badFlag(`--${empty}`, 'it is empty');
+  if (empty !== undefined) throw invalidFlagError(`--${empty}`, 'it is empty');
   const env = (input.env ?? []).map((text) => removalOf(text) ?? variableOf(text, ownEnv));
   const labels = (input.label ?? []).map((text) => removalOf(text) ?? labelOf(text));
   const imageSemantics = input.imageSemantics ?? (image === undefined ? undefined : 'auto');
@@ -85,7 +85,7 @@ function variableOf(text: string, ownEnv: NodeJS.ProcessEnv): Setting {
 
 function labelOf(text: string): Setting {
   const at = text.indexOf('=');
-  if (at < 1) throw badFlag('--label', `"${text}" is neither NAME=VALUE nor NAME-`);
+  if (at < 1) throw invalidFlagError('--label', `"${text}" is neither NAME=VALUE nor NAME-`);
   return [text.slice(0, at), text.slice(at + 1)];
 }
 
@@ -102,7 +102,7 @@ function editContainer({ container }: AppSpec, input: AppEditInput) {
   const existing = container?.volumes ?? [];
   const names = (input.volumes ?? []).flatMap((text) => volumeNameOf(text) ?? []);
   if (!names.every((name) => existing.some((volume) => 'persistent' in volume && volume.containerPath === name)))
-    throw badFlag(
+    throw invalidFlagError(
       '--volume',
       'a persistent volume cannot be added to an existing app: create the app again with app run -v',
     );

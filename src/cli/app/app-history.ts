@@ -4,7 +4,7 @@ import { formatAgeOf } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { App } from '../../services/core/model.js';
 import { withinTimeout } from '../cluster/session.js';
-import { formatDocument, outputFormOf } from '../output-form.js';
+import { formatDocument, outputFormatOf } from '../output-form.js';
 import { withServices } from '../services/services-session.js';
 import { formatTable } from '../table.js';
 import { findApp, nameOfApp } from './app-name.js';
@@ -12,7 +12,7 @@ import { differenceText } from './describe-change.js';
 import type { AppShowFlags } from './show-app.js';
 
 export function showHistory(name: string, flags: AppShowFlags): Promise<void> {
-  const form = outputFormOf(flags);
+  const form = outputFormatOf(flags);
   return withServices(flags, async ({ cluster, console, nowMs, services }) => {
     const { id, versions } = await withinTimeout(cluster.timeoutMs, 'the history', async (signal) => {
       const app = findApp(await services.apps(signal), name);

@@ -83,7 +83,7 @@ class AppLogs {
       const ended = this.#chosen(lastEndedTasks(report, this.#instance));
       // An older scheduler reports the last failure only.
       if (ended.length === 0 && lastFailure !== undefined && this.#instance === undefined)
-        ended.push({ taskId: this.#besideOf(lastFailure.taskId), label: '' });
+        ended.push({ taskId: this.#siblingTaskId(lastFailure.taskId), label: '' });
       const subject = [nameOfApp(report.id), this.#instance].filter(Boolean).join('/');
       if (ended.length > 0) this.#out.say(`${subject} does not run: this is what its last task wrote`);
       tasks.push(...ended);
@@ -131,7 +131,7 @@ class AppLogs {
   }
 
   /** Returns the ID of the task that ran the requested container in the same pod instance as `taskId`. */
-  #besideOf(taskId: string): string {
+  #siblingTaskId(taskId: string): string {
     const [name, { container }] = [parseTaskId(taskId), this.#flags];
     return name === undefined || container === undefined ? taskId : containerTaskIdOf(name, container);
   }

@@ -11,7 +11,7 @@ export function nameOfApp(id: string): string {
 }
 
 /** Extracts the UUID from an instance ID: "7f3a..." from "shop_web.instance-7f3a...". */
-export function uuidOf(instanceId: string): string {
+export function instanceUuid(instanceId: string): string {
   return instanceId.slice(instanceId.lastIndexOf('instance-') + 'instance-'.length);
 }
 

@@ -4,12 +4,12 @@ import { parseDuration } from '../../base/text/duration.js';
 import { withImageOptions } from '../../services/spec/image-options.js';
 import { ROOT_USER } from '../../services/spec/image-semantics.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { badFlag, checkFlag } from '../bad-flag.js';
+import { invalidFlagError, checkFlag } from '../bad-flag.js';
 import type { HealthInput } from '../launch/health-request.js';
 import { parseImageOptions } from '../launch/image-request.js';
 import { parseParameter } from '../launch/runtime-request.js';
 import { parseTaskRequest, type TaskRequest, type TaskRequestInput } from '../launch/task-request.js';
-import { commandOf } from '../task/command-words.js';
+import { commandFromArgs } from '../task/command-words.js';
 import { type VolumeInput, withVolumes } from './volume-request.js';
 
 /** The flags of `app run`. In `health`, PORT is a port name or number and defaults to the app's first port. */
@@ -28,22 +28,22 @@ interface NamedPort {
 
 const PORT = /^([a-z0-9](?:[a-z0-9-]*[a-z0-9])?)(?::(\d{1,5}))?$/;
 /** Matches a health check target, such as `http/ready`, `/ready` or `https://:admin/ready`. */
-const HTTP_PLACE = /^(?:(https?):\/\/)?:?([^/:]*)(\/.*)?$/;
+const HTTP_TARGET = /^(?:(https?):\/\/)?:?([^/:]*)(\/.*)?$/;
 /** Placeholder port that lets the task parser validate the other health check flags. */
 const ANY_PORT = '1';
 
 /** Throws BAD_INPUT naming the flag. */
-export function appOf(id: string, input: AppInput, env: NodeJS.ProcessEnv): Json {
+export function buildAppDefinition(id: string, input: AppInput, env: NodeJS.ProcessEnv): Json {
   const { health = {}, instances, ports: written = [], ...task } = input;
   const ports = written.map(parsePort);
   const request = parseTaskRequest(
-    { ...task, name: 'app', volumes: [], health: probed(health) },
+    { ...task, name: 'app', volumes: [], health: withPlaceholderPort(health) },
     { userName: '', env },
   );
-  if (request.runtime?.name === 'lxc') throw badFlag('--runtime', 'an app is no whole system: use task launch');
+  if (request.runtime?.name === 'lxc') throw invalidFlagError('--runtime', 'an app is no whole system: use task launch');
   const isOnHost = request.network.names.length === 0;
   if (!isOnHost && ports.length > 0)
-    throw badFlag('--port', 'it names a port of the machine: with a network of its own an app has --publish');
+    throw invalidFlagError('--port', 'it names a port of the machine: with a network of its own an app has --publish');
   const hasImage = input.image !== undefined;
   const parameters = withImageOptions(
     (input.dockerParams ?? []).map(parseParameter),
@@ -84,7 +84,7 @@ export function appOf(id: string, input: AppInput, env: NodeJS.ProcessEnv): Json
 function parsePort(text: string): NamedPort {
   const [, name, number = '0'] = PORT.exec(text) ?? [];
   if (name === undefined || Number(number) > 65_535)
-    throw badFlag('--port', `"${text}" is not NAME or NAME:NUMBER, as in http or http:8080`);
+    throw invalidFlagError('--port', `"${text}" is not NAME or NAME:NUMBER, as in http or http:8080`);
   return { name, port: Number(number) };
 }
 
@@ -94,7 +94,7 @@ function hostPorts(ports: readonly NamedPort[]): Json {
 
 /** With an entry point, even a single word with blanks is an argument. */
 export function commandJson(words: readonly string[], parameters: readonly mesos.Parameter[]): Json {
-  const { shell, value } = commandOf(words);
+  const { shell, value } = commandFromArgs(words);
   const hasEntrypoint = parameters.some((one) => one.key === 'entrypoint' && one.value !== '');
   return shell === true && !hasEntrypoint ? { cmd: value } : { args: words };
 }
@@ -131,7 +131,7 @@ function containerJson(
 }
 
 /** Replaces the port with a placeholder, because the parser of `task launch` does not accept port names. */
-function probed({ http, tcp, ...health }: HealthInput): HealthInput {
+function withPlaceholderPort({ http, tcp, ...health }: HealthInput): HealthInput {
   return {
     ...health,
     http: http === undefined ? undefined : `${ANY_PORT}/`,
@@ -159,7 +159,7 @@ function healthJson(
 function probeJson({ cmd, http, tcp }: HealthInput, names: readonly string[]): Json {
   if (cmd !== undefined) return { protocol: 'COMMAND', command: { value: cmd } };
   if (tcp !== undefined) return { protocol: 'TCP', ...portJson('--health-tcp', tcp, names) };
-  const [, scheme = 'http', port = '', path = '/'] = HTTP_PLACE.exec(http ?? '') ?? [];
+  const [, scheme = 'http', port = '', path = '/'] = HTTP_TARGET.exec(http ?? '') ?? [];
   return { protocol: scheme.toUpperCase(), path, ...portJson('--health-http', port, names) };
 }
 
@@ -168,7 +168,7 @@ function portJson(flag: string, port: string, names: readonly string[]): Json {
   const portIndex = names.indexOf(port);
   if (portIndex >= 0) return { portIndex };
   if (/^\d{1,5}$/.test(port)) return { port: Number(port) };
-  throw badFlag(flag, `no --port of the app is called "${port}"`);
+  throw invalidFlagError(flag, `no --port of the app is called "${port}"`);
 }
 
 /** Returns whole seconds. Throws BAD_INPUT. */

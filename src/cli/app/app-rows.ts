@@ -3,7 +3,7 @@ import { formatAgeOf, formatScalar, formatSize } from '../../base/text/format.js
 import { compareApps } from '../../services/client/app-order.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { severityOfApp } from '../../views/facts/app.js';
-import { type Column, foreign } from '../../views/facts/field.js';
+import { type Column, sanitizeCell } from '../../views/facts/field.js';
 import type { Severity } from '../../views/facts/rows.js';
 import { nameOfApp } from './app-name.js';
 
@@ -23,7 +23,7 @@ export function createdAt({ version, versions }: AppReport): number {
 }
 
 export const APP_COLUMNS: readonly Column<AppRow>[] = [
-  column('app', 'APP', 'left', 1, ({ id }) => foreign(nameOfApp(id)), { isFlexible: true, maxWidth: 60 }),
+  column('app', 'APP', 'left', 1, ({ id }) => sanitizeCell(nameOfApp(id)), { isFlexible: true, maxWidth: 60 }),
   column('state', 'STATE', 'left', 1, ({ state }) => state, { isState: true }),
   column('ready', 'READY', 'right', 1, ({ ready, wanted }) => `${ready}/${wanted}`),
   column('cpus', 'CPU', 'right', 4, ({ spec, wanted }) => formatScalar(spec.cpus * wanted)),

@@ -5,21 +5,21 @@ import { sh } from '../../base/text/shell-word.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { persistentVolumesOf } from '../../services/spec/app-traits.js';
 import { formatTable } from '../table.js';
-import type { WhyAnswer } from '../why/why-answer.js';
-import { nameOfApp, uuidOf } from './app-name.js';
+import type { WhyExplanation } from '../why/why-answer.js';
+import { nameOfApp, instanceUuid } from './app-name.js';
 
 type Reservation = NonNullable<AppReport['reservations']>[number];
-type Obstacle = NonNullable<Reservation['obstacle']>;
+type BlockingReason = NonNullable<Reservation['obstacle']>;
 
-const OBSTACLES: Readonly<Record<Obstacle, { readonly text: string; readonly step: string }>> = {
+const BLOCKING_REASONS: Readonly<Record<BlockingReason, { readonly text: string; readonly step: string }>> = {
   absent: { text: 'is not in the cluster', step: 'Start an agent with that work directory.' },
   away: { text: 'is out of reach', step: 'Bring that agent back.' },
   draining: { text: 'is drained or deactivated', step: 'Reactivate that agent.' },
   maintenance: { text: 'is in maintenance, or about to be', step: 'Wait for the end of its maintenance.' },
 };
 
-export function labelOf({ instanceId }: Pick<Reservation, 'instanceId'>): string {
-  return uuidOf(instanceId).slice(0, 8);
+export function shortInstanceId({ instanceId }: Pick<Reservation, 'instanceId'>): string {
+  return instanceUuid(instanceId).slice(0, 8);
 }
 
 /** Lists an app's persistent volumes, such as `data 1G, log 100M`. */
@@ -36,8 +36,8 @@ export function volumeLines({ reservations = [] }: AppReport): readonly string[]
   if (reservations.length === 0) return [];
   const rows = reservations.map((reservation) => {
     const { obstacle, place, reason } = reservation;
-    const note = reason ?? (obstacle === undefined ? '' : `the agent ${OBSTACLES[obstacle].text}`);
-    return [labelOf(reservation), volumeState(reservation), place.host, note];
+    const note = reason ?? (obstacle === undefined ? '' : `the agent ${BLOCKING_REASONS[obstacle].text}`);
+    return [shortInstanceId(reservation), volumeState(reservation), place.host, note];
   });
   return formatTable(['INSTANCE', 'STATE', 'AGENT', 'NOTE'], rows);
 }
@@ -46,7 +46,7 @@ export function volumeLines({ reservations = [] }: AppReport): readonly string[]
  * Returns the reservations of waiting or unreachable instances, which cannot move to another agent. Those with an
  * unavailable agent come first.
  */
-export function awaitedOf({ instances = [], reservations = [] }: AppReport): readonly Reservation[] {
+export function pendingReservations({ instances = [], reservations = [] }: AppReport): readonly Reservation[] {
   const idle = instances.filter(({ phase }) => phase === 'waiting' || phase === 'unreachable');
   const ids = new Set(idle.map(({ id }) => id));
   return reservations
@@ -55,14 +55,14 @@ export function awaitedOf({ instances = [], reservations = [] }: AppReport): rea
 }
 
 /** Explains why an app waits for its volumes. Returns undefined if volumes are not the cause. */
-export function explainVolumes(report: AppReport): WhyAnswer | undefined {
+export function explainVolumes(report: AppReport): WhyExplanation | undefined {
   const name = nameOfApp(report.id);
-  const [first, ...others] = awaitedOf(report);
+  const [first, ...others] = pendingReservations(report);
   // After a failure, the instance waits for its backoff rather than for its agent.
   if (first === undefined || (first.obstacle === undefined && (report.wait?.delayLeftMs ?? 0) > 0))
     return explainFailure(report);
   const { obstacle, place } = first;
-  const { text, step } = obstacle === undefined ? NOT_OFFERED : OBSTACLES[obstacle];
+  const { text, step } = obstacle === undefined ? NOT_OFFERED : BLOCKING_REASONS[obstacle];
   // The data on a drained agent, or on one in maintenance, is intact: wiping it is never the remedy.
   const mayBeLost = obstacle !== 'draining' && obstacle !== 'maintenance';
   const more =
@@ -70,20 +70,20 @@ export function explainVolumes(report: AppReport): WhyAnswer | undefined {
       ? ''
       : ` So ${others.length === 1 ? 'does' : 'do'} ${formatCounted(others.length, 'other instance')}.`;
   return {
-    summary: `Instance ${labelOf(first)} of ${name} waits for its volumes on ${place.host}, which ${text}.${more}`,
+    summary: `Instance ${shortInstanceId(first)} of ${name} waits for its volumes on ${place.host}, which ${text}.${more}`,
     first_step: `${step}${mayBeLost ? ' If its data is lost, wipe the instance: another one begins with empty volumes.' : ''}`,
     commands: [
       ...(obstacle === 'absent'
         ? []
         : [sh`mesoctl agent ${obstacle === 'draining' ? 'reactivate' : 'show'} ${place.host}`]),
-      ...(mayBeLost ? [sh`mesoctl app wipe ${name}/${labelOf(first)}`] : []),
+      ...(mayBeLost ? [sh`mesoctl app wipe ${name}/${shortInstanceId(first)}`] : []),
     ],
   };
 }
 
 const NOT_OFFERED = { text: 'has not offered them yet', step: 'See whether that agent still has its reservation.' };
 
-function explainFailure({ id, lastFailure, reservations = [], wait }: AppReport): WhyAnswer | undefined {
+function explainFailure({ id, lastFailure, reservations = [], wait }: AppReport): WhyExplanation | undefined {
   const failed = reservations.find(({ instanceId, reason }) => reason && lastFailure?.taskId.startsWith(instanceId));
   if (wait === undefined || failed === undefined) return undefined;
   return {

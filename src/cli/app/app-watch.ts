@@ -1,12 +1,12 @@
 /** Watches apps and counts their task failures and exits. */
 
-import type { ServicesClient, ServicesEvent } from '../../services/client/services-client.js';
+import type { ServicesClient, ServicesStreamEvent } from '../../services/client/services-client.js';
 import { parseTaskId } from '../../services/core/instance-id.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { ServicesWatch } from '../services/services-watch.js';
 
 /** Launch statistics of an app since the watch was opened. */
-export interface Starts {
+export interface AppLaunchStats {
   /** Number of failed launches. */
   readonly failed: number;
   readonly hasRun: boolean;
@@ -26,15 +26,15 @@ interface Exits {
   readonly message: string;
 }
 
-export interface Look {
+export interface AppObservation {
   readonly report: AppReport | undefined;
-  readonly starts: Starts;
+  readonly starts: AppLaunchStats;
 }
 
 /** The scheduler client methods that the watch uses. */
 export type WatchedServices = Pick<ServicesClient, 'app' | 'events'>;
 
-const NOTHING: Starts = { failed: 0, hasRun: false, message: '' };
+const NOTHING: AppLaunchStats = { failed: 0, hasRun: false, message: '' };
 const FAILED: ReadonlySet<unknown> = new Set(['TASK_FAILED', 'TASK_ERROR', 'TASK_DROPPED', 'TASK_LOST', 'TASK_GONE']);
 const EXITED: ReadonlySet<unknown> = new Set(['TASK_FAILED', 'TASK_ERROR', 'TASK_FINISHED']);
 /** Limits memory use, because `app logs -f` may watch for weeks. */
@@ -43,9 +43,9 @@ const MAX_TRACKED_INSTANCES = 1_000;
 export class AppWatch {
   readonly #services: WatchedServices;
   readonly #watch: ServicesWatch;
-  readonly #starts: Map<string, Starts>;
+  readonly #starts: Map<string, AppLaunchStats>;
 
-  private constructor(services: WatchedServices, watch: ServicesWatch, starts: Map<string, Starts>) {
+  private constructor(services: WatchedServices, watch: ServicesWatch, starts: Map<string, AppLaunchStats>) {
     this.#services = services;
     this.#watch = watch;
     this.#starts = starts;
@@ -53,8 +53,8 @@ export class AppWatch {
 
   /** Resolves once the event stream is open. */
   static async open(services: WatchedServices, signal: AbortSignal): Promise<AppWatch> {
-    const starts = new Map<string, Starts>();
-    const subjectOf = ({ body, type }: ServicesEvent): string | undefined => {
+    const starts = new Map<string, AppLaunchStats>();
+    const subjectOf = ({ body, type }: ServicesStreamEvent): string | undefined => {
       const id = body.appId ?? body.runSpecId;
       if (typeof id !== 'string') return undefined;
       if (type === 'status_update_event') starts.set(id, withExit(after(starts.get(id) ?? NOTHING, body), body));
@@ -68,16 +68,16 @@ export class AppWatch {
   }
 
   /**
-   * Fetches the app now and after each of its events, until `judge` returns a result. Rejects with the signal's reason
+   * Fetches the app now and after each of its events, until `evaluate` returns a result. Rejects with the signal's reason
    * on abort.
    */
-  until<Result>(id: string, judge: (look: Look) => Result | undefined): Promise<Result> {
-    const look = (signal: AbortSignal) => this.#services.app(id, signal);
-    return this.#watch.until(id, look, (report) => judge({ report, starts: this.#starts.get(id) ?? NOTHING }));
+  until<Result>(id: string, evaluate: (current: AppObservation) => Result | undefined): Promise<Result> {
+    const current = (signal: AbortSignal) => this.#services.app(id, signal);
+    return this.#watch.until(id, current, (report) => evaluate({ report, starts: this.#starts.get(id) ?? NOTHING }));
   }
 }
 
-function after(starts: Starts, { message, taskId, taskStatus }: ServicesEvent['body']): Starts {
+function after(starts: AppLaunchStats, { message, taskId, taskStatus }: ServicesStreamEvent['body']): AppLaunchStats {
   if (taskStatus === 'TASK_RUNNING') return { ...starts, hasRun: true };
   if (!FAILED.has(taskStatus)) return starts;
   const name = parseTaskId(String(taskId));
@@ -86,7 +86,7 @@ function after(starts: Starts, { message, taskId, taskStatus }: ServicesEvent['b
   return { ...starts, failed: starts.failed + 1, message: typeof message === 'string' ? message : '', ofPod };
 }
 
-function withExit(starts: Starts, { message, taskId, taskStatus }: ServicesEvent['body']): Starts {
+function withExit(starts: AppLaunchStats, { message, taskId, taskStatus }: ServicesStreamEvent['body']): AppLaunchStats {
   const name = EXITED.has(taskStatus) ? parseTaskId(String(taskId)) : undefined;
   // One container of a pod may finish while the others keep running.
   if (name === undefined || (name.container !== undefined && taskStatus === 'TASK_FINISHED')) return starts;

@@ -6,8 +6,8 @@
 import { MesoError } from '../../base/error.js';
 import { formatCounted } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import type { Deployed, RolloutStep } from '../../services/client/services-client.js';
-import { refuseLocked } from '../../services/client/services-error.js';
+import type { DeploymentRef, RolloutStep } from '../../services/client/services-client.js';
+import { rethrowWithLockedApp } from '../../services/client/services-error.js';
 import { previousReleaseOf, withInferredHealth } from '../../services/core/releases.js';
 import type { AppHistory, AppReport } from '../../services/http/reports.js';
 import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
@@ -17,15 +17,15 @@ import type { ServicesSession, ServicesSessionFlags } from '../services/services
 import { findApp, nameOfApp } from './app-name.js';
 import { appRecord } from './app-rows.js';
 import { type ChangeSession, withChangeSession } from './change-session.js';
-import { restingText } from './resting-change.js';
+import { pausedRolloutMessage } from './resting-change.js';
 import { RolloutWait } from './rollout-wait.js';
 
-export interface SteerFlags extends ServicesSessionFlags {
+export interface RolloutControlFlags extends ServicesSessionFlags {
   readonly detach: boolean;
   readonly json: boolean;
 }
 
-export interface AppChangeFlags extends SteerFlags {
+export interface AppChangeFlags extends RolloutControlFlags {
   readonly force: boolean;
 }
 
@@ -34,21 +34,21 @@ type Send = (
   report: AppReport,
   session: ServicesSession,
   signal: AbortSignal,
-) => Promise<Pick<Deployed, 'deploymentId'> | undefined>;
+) => Promise<Pick<DeploymentRef, 'deploymentId'> | undefined>;
 
 export function scaleApp(name: string, count: number, flags: AppChangeFlags): Promise<number> {
-  return changeOne(name, flags, ({ id }, { services }, signal) =>
+  return changeAppAndWait(name, flags, ({ id }, { services }, signal) =>
     services.changeApp(id, { instances: count }, { force: flags.force }, signal),
   );
 }
 
 export function restartApp(name: string, flags: AppChangeFlags): Promise<number> {
-  return changeOne(name, flags, ({ id }, { services }, signal) => services.restartApp(id, flags.force, signal));
+  return changeAppAndWait(name, flags, ({ id }, { services }, signal) => services.restartApp(id, flags.force, signal));
 }
 
 /** Restores a release and keeps the instance count. `version` is a unique prefix of one; the default is the last healthy release before this one. */
 export function rollBackApp(name: string, version: string | undefined, flags: AppChangeFlags): Promise<number> {
-  return changeOne(name, flags, async (report, { console, services }, signal) => {
+  return changeAppAndWait(name, flags, async (report, { console, services }, signal) => {
     const target =
       version === undefined
         ? previousVersionOf(report, await services.history(report.id, signal))
@@ -62,20 +62,20 @@ export function rollBackApp(name: string, version: string | undefined, flags: Ap
     ];
     const deployed = await services
       .changeApp(report.id, { version: target }, options, signal)
-      .catch((error) => refuseLocked(error, shown, suggestions));
+      .catch((error) => rethrowWithLockedApp(error, shown, suggestions));
     console.say(`${shown}: back to ${target}.`);
     return deployed;
   });
 }
 
 /** Promotes, pauses, resumes or aborts an app's current rollout. */
-export function steerChange(name: string, step: RolloutStep, flags: SteerFlags): Promise<number> {
+export function controlRollout(name: string, step: RolloutStep, flags: RolloutControlFlags): Promise<number> {
   const send: Send = async ({ id, rollout }, { services }, signal) => {
     // A change that was cancelled or has failed continues in a new deployment.
-    const { deploymentId } = await services.steerRollout(id, step, signal);
+    const { deploymentId } = await services.controlRollout(id, step, signal);
     return { deploymentId: deploymentId ?? rollout?.deploymentId ?? '' };
   };
-  return changeOne(name, flags, send, { isReturning: step === 'abort' });
+  return changeAppAndWait(name, flags, send, { isReturning: step === 'abort' });
 }
 
 function previousVersionOf({ id, rollout }: AppReport, { versions }: AppHistory): string {
@@ -103,9 +103,9 @@ function versionFrom({ id, version: now, versions }: AppReport, wanted: string):
 }
 
 /** Resolves an app, submits a change and waits for its deployment unless detached. Returns the exit status. */
-export async function changeOne(
+export async function changeAppAndWait(
   name: string,
-  flags: SteerFlags,
+  flags: RolloutControlFlags,
   send: Send,
   { isReturning = false } = {},
 ): Promise<number> {
@@ -117,14 +117,14 @@ export async function changeOne(
     try {
       const shown = nameOfApp(report.id);
       const sent = await withinTimeout(timeoutMs, 'the answer', (signal) => send(report, session, signal)).catch(
-        (error) => refuseLocked(error, shown),
+        (error) => rethrowWithLockedApp(error, shown),
       );
       if (sent !== undefined && wait === undefined)
         console.say(`${shown} is accepted. See: ${sh`mesoctl app show ${shown}`}`);
       const after = sent && (await wait?.ready(report.id, sent.deploymentId, { isReturning }));
       if (interrupts.first !== undefined) return 128 + interrupts.first.signal;
       if (after !== undefined)
-        console.say(restingText(after) ?? `${shown}: ${after.ready} of ${after.wanted} ready (${wait?.span})`);
+        console.say(pausedRolloutMessage(after) ?? `${shown}: ${after.ready} of ${after.wanted} ready (${wait?.span})`);
       if (flags.json) await console.print(`${JSON.stringify(appRecord(after ?? report))}\n`);
       return 0;
     } finally {
@@ -133,7 +133,7 @@ export async function changeOne(
   });
 }
 
-export interface AppDeleteFlags extends SteerFlags {
+export interface AppDeleteFlags extends RolloutControlFlags {
   readonly yes: boolean;
   readonly confirm?: string | undefined;
   readonly 'no-input': boolean;
@@ -145,12 +145,12 @@ export function deleteApps(names: readonly string[], flags: AppDeleteFlags): Pro
     const { cluster, console, services } = session;
     const all = await appsOf(change);
     const reports = [...new Set(names.map((name) => findApp(all, name)))];
-    if (!(await mayDelete(reports, names, flags, { console, context: cluster.context }))) return 1;
+    if (!(await confirmDelete(reports, names, flags, { console, context: cluster.context }))) return 1;
     const wait = flags.detach ? undefined : await RolloutWait.open(change);
     try {
       for (const { id } of reports)
         await withinTimeout(timeoutMs, 'the answer', (signal) => services.deleteApp(id, signal));
-      await Promise.all(reports.map((report) => followEnd(report, wait, session)));
+      await Promise.all(reports.map((report) => waitForDeletion(report, wait, session)));
       if (interrupts.first !== undefined) return 128 + interrupts.first.signal;
       if (flags.json) await console.print(`${JSON.stringify(reports.map(({ id }) => ({ id })))}\n`);
       return 0;
@@ -161,7 +161,7 @@ export function deleteApps(names: readonly string[], flags: AppDeleteFlags): Pro
 }
 
 /** Prompts for confirmation, except for a single, fully named app without persistent volumes. */
-function mayDelete(
+function confirmDelete(
   reports: readonly AppReport[],
   names: readonly string[],
   flags: AppDeleteFlags,
@@ -182,7 +182,7 @@ function mayDelete(
   return confirm({ text: `Delete ${formatCounted(reports.length, 'app')}?`, items, hasDryRun: false }, options, asking);
 }
 
-async function followEnd(
+async function waitForDeletion(
   { id, ready }: AppReport,
   wait: RolloutWait | undefined,
   { console }: ServicesSession,

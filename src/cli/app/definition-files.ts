@@ -4,11 +4,11 @@
  */
 import { MesoError, messageOf } from '../../base/error.js';
 import { type Definition, readDocument } from '../../services/spec/read-files.js';
-import type { Place } from '../../services/spec/spec-errors.js';
+import type { FieldPath } from '../../services/spec/spec-errors.js';
 import { formatWarning } from '../../services/spec/warnings.js';
 import { readFlagInput, STDIN } from '../flag-file.js';
 import { isMap, isScalar, isSeq, type Node, type YAMLMap } from '../yaml.js';
-import { faultAt, parseYamlTexts, type YamlText } from '../yaml-text.js';
+import { parseErrorAt, parseYamlTexts, type YamlText } from '../yaml-text.js';
 
 export interface FoundDefinition {
   readonly definition: Definition;
@@ -20,7 +20,7 @@ export interface FoundDefinition {
 type Warn = (warning: string) => void;
 
 /** Maximum number of validation errors to print. */
-const MAX_FAULTS = 10;
+const MAX_REPORTED_ERRORS = 10;
 
 /** Reads the files, where `-` means stdin. Throws BAD_INPUT. */
 export async function readDefinitionFiles(paths: readonly string[], warn: Warn): Promise<readonly FoundDefinition[]> {
@@ -47,19 +47,19 @@ export function readDefinitions(text: string, file: string, warn?: Warn): readon
   let errorCount = 0;
   for (const written of parseYamlTexts(text, file)) {
     const { lines } = written;
-    const textAt = (place: Place) => textOf(nodeAt(written, place));
+    const textAt = (place: FieldPath) => textOf(nodeAt(written, place));
     const read = readDocument(plainValue(written, file), textAt);
     definitions.push(...read.definitions);
-    const locate = (at: Place, why: string) =>
-      faultAt({ file, lines }, nodeAt(written, at, true)?.range?.[0] ?? 0, why);
+    const locate = (at: FieldPath, why: string) =>
+      parseErrorAt({ file, lines }, nodeAt(written, at, true)?.range?.[0] ?? 0, why);
     for (const warning of read.warnings) warn?.(locate(warning.at, formatWarning(warning)).message);
     errorCount += read.faults.length;
-    for (const { at, why } of read.faults.slice(0, MAX_FAULTS - errors.length)) errors.push(locate(at, why));
+    for (const { at, why } of read.faults.slice(0, MAX_REPORTED_ERRORS - errors.length)) errors.push(locate(at, why));
   }
   const [first] = errors;
   if (first === undefined) return definitions;
   const shown = errors.map(({ message }) => message);
-  if (errorCount > MAX_FAULTS) shown.push(`and ${errorCount - MAX_FAULTS} more`);
+  if (errorCount > MAX_REPORTED_ERRORS) shown.push(`and ${errorCount - MAX_REPORTED_ERRORS} more`);
   throw new MesoError('BAD_INPUT', shown.join('\n'), { details: first.details });
 }
 
@@ -68,7 +68,7 @@ function plainValue({ document, lines }: YamlText, file: string): unknown {
     return document.toJS();
   } catch (error) {
     // For example, `<<` names something that is not a map.
-    throw faultAt({ file, lines }, document.contents?.range?.[0] ?? 0, messageOf(error));
+    throw parseErrorAt({ file, lines }, document.contents?.range?.[0] ?? 0, messageOf(error));
   }
 }
 
@@ -76,7 +76,7 @@ function plainValue({ document, lines }: YamlText, file: string): unknown {
  * Returns the YAML node at a field path, or its deepest existing ancestor. With `isNearest`, it returns the key node
  * instead of the value, to position an error.
  */
-function nodeAt({ document }: YamlText, place: Place, isNearest = false): Node | undefined {
+function nodeAt({ document }: YamlText, place: FieldPath, isNearest = false): Node | undefined {
   let node = document.contents as Node | null | undefined;
   let named = node;
   for (const step of place) {

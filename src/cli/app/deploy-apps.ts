@@ -9,8 +9,8 @@ import { type ServicesSession, type ServicesSessionFlags, withServices } from '.
 import { nameOfApp } from './app-name.js';
 import { appRecord } from './app-rows.js';
 import { readDefinitionFiles } from './definition-files.js';
-import { type Plan, planOf } from './deploy-plan.js';
-import { restingText } from './resting-change.js';
+import { type AppDeployPlan, planAppDeploy } from './deploy-plan.js';
+import { pausedRolloutMessage } from './resting-change.js';
 import { RolloutWait } from './rollout-wait.js';
 
 export interface AppDeployFlags extends ServicesSessionFlags {
@@ -34,7 +34,7 @@ export async function deployApps(paths: readonly string[], flags: AppDeployFlags
     const defaults = await withinTimeout(timeoutMs, 'the defaults of your account', (signal) =>
       session.services.accountDefaults(signal),
     );
-    const plans = apps.map((app) => planOf(app, reportsById, defaults));
+    const plans = apps.map((app) => planAppDeploy(app, reportsById, defaults));
     for (const { id, text } of plans) session.console.say(`${nameOfApp(id)}: ${text}`);
     if (jobs.length > 0) {
       const { deployJobs } = await import('../job/deploy-jobs.js');
@@ -67,7 +67,7 @@ interface DeployOptions extends AppDeployFlags {
   readonly timeoutMs: number;
 }
 
-async function deploy(plans: readonly Plan[], session: ServicesSession, options: DeployOptions): Promise<number> {
+async function deploy(plans: readonly AppDeployPlan[], session: ServicesSession, options: DeployOptions): Promise<number> {
   const { detach, force, interrupts, timeoutMs } = options;
   const { console, services } = session;
   const apps = plans.filter(({ isAny }) => isAny).map(({ json }) => json);
@@ -93,7 +93,7 @@ async function deploy(plans: readonly Plan[], session: ServicesSession, options:
 }
 
 async function follow(
-  { before, id }: Plan,
+  { before, id }: AppDeployPlan,
   deploymentId: string,
   wait: RolloutWait,
   { console }: ServicesSession,
@@ -101,7 +101,7 @@ async function follow(
   const report = await wait.ready(id, deploymentId, { isNew: before === undefined });
   if (report === undefined) return;
   const name = nameOfApp(id);
-  const resting = restingText(report);
+  const resting = pausedRolloutMessage(report);
   if (resting !== undefined) return console.say(resting);
   const isFirst = before === undefined || report.versions.length === 1;
   const next = isFirst ? `Logs: ${sh`mesoctl app logs -f ${name}`}` : `Back: ${sh`mesoctl app rollback ${name}`}`;
@@ -110,7 +110,7 @@ async function follow(
 
 async function printReports(
   session: ServicesSession,
-  plans: readonly Plan[],
+  plans: readonly AppDeployPlan[],
   { json }: Pick<AppDeployFlags, 'json'>,
 ): Promise<number> {
   if (!json) return 0;

@@ -10,7 +10,7 @@ import { nameOfApp } from './app-name.js';
 import type { FoundDefinition } from './definition-files.js';
 import { describeChange, keepsTasks } from './describe-change.js';
 
-export interface Plan {
+export interface AppDeployPlan {
   readonly id: string;
   readonly json: object;
   readonly before: AppReport | undefined;
@@ -19,19 +19,19 @@ export interface Plan {
 }
 
 /** Throws BAD_INPUT if the definition is invalid as an update of the existing app. */
-export function planOf(
+export function planAppDeploy(
   { definition, file }: FoundDefinition,
   reports: ReadonlyMap<string, AppReport>,
   defaults?: AccountDefaults,
-): Plan {
+): AppDeployPlan {
   const { id, json } = definition;
   const report = reports.get(id);
   const before = report?.state === 'deleting' ? undefined : report;
   // The instance count is often set by hand or by an autoscaler.
-  const wished =
+  const withInstances =
     before !== undefined && json.instances === undefined ? { ...json, instances: before.spec.instances } : json;
   const whole =
-    before?.spec.rollout !== undefined && json.rollout === undefined ? { ...wished, rollout: null } : wished;
+    before?.spec.rollout !== undefined && json.rollout === undefined ? { ...withInstances, rollout: null } : withInstances;
   const read = (fields: typeof json): AppSpec => {
     const spec = readAppOrPod(fields, { existing: before?.spec, isPartial: false, defaults });
     if (!isSpecErrors(spec)) return spec;

@@ -1,19 +1,19 @@
 /** Summarizes a change to an app in one line, such as `mem 256 -> 512. Restarts 3 instances, new ones first.` */
 
 import { formatCounted } from '../../base/text/format.js';
-import { isSame, needsNewTasks } from '../../services/core/configuration.js';
+import { isDeepEqual, needsNewTasks } from '../../services/core/configuration.js';
 import type { AppReport } from '../../services/http/reports.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
 import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
 import type { PodSpec } from '../../services/spec/pod-spec.js';
 import { outdatedText } from '../../views/facts/app.js';
-import { cutEnd, sanitize } from '../../views/text/width.js';
+import { truncateEnd, sanitize } from '../../views/text/width.js';
 
 const MAX_CHANGES = 6;
 const MAX_VALUE = 40;
 /** Map fields, whose changes are listed by key without values. */
 const MAPS: ReadonlySet<string> = new Set(['env', 'labels', 'containers']);
-const OF_CONTAINERS: ReadonlySet<string> = new Set<keyof AppSpec>([
+const DERIVED_POD_FIELDS: ReadonlySet<string> = new Set<keyof AppSpec>([
   'cpus',
   'mem',
   'disk',
@@ -64,8 +64,8 @@ function describeUnchanged(report: AppReport): DescribedChange {
 /** Lists the differences, such as `mem 256 -> 512, env +MODE`. Returns '' if there are none. */
 export function differenceText(before: AppSpec, after: AppSpec): string {
   const [old, now] = [withImageApart(before), withImageApart(after)];
-  const changed = Object.keys({ ...old, ...now }).filter((key) => !isSame(old[key], now[key]));
-  const words = changed.slice(0, MAX_CHANGES).map((key) => wordsOf(key, old[key], now[key]));
+  const changed = Object.keys({ ...old, ...now }).filter((key) => !isDeepEqual(old[key], now[key]));
+  const words = changed.slice(0, MAX_CHANGES).map((key) => describeField(key, old[key], now[key]));
   const more = changed.length > MAX_CHANGES ? ` and ${changed.length - MAX_CHANGES} more` : '';
   return `${words.join(', ')}${more}`;
 }
@@ -91,7 +91,7 @@ function withImageApart({
 /** Returns a pod's fields for comparison, without those derived from its containers. Container order is significant. */
 function keysOfPod(spec: Omit<AppSpec, 'container' | 'pod'>, { containers, ...shared }: PodSpec) {
   const byName = containers.map((container, at) => [container.name, { ...container, at }]);
-  const own = Object.entries(spec).filter(([key]) => !OF_CONTAINERS.has(key));
+  const own = Object.entries(spec).filter(([key]) => !DERIVED_POD_FIELDS.has(key));
   return { containers: Object.fromEntries(byName), ...shared, ...Object.fromEntries(own) };
 }
 
@@ -114,12 +114,12 @@ function withPortsOf(before: AppSpec, after: AppSpec): AppSpec {
 function restartText({ wanted }: AppReport, spec: AppSpec): string {
   if (wanted === 0) return '';
   const { maximumOverCapacity, minimumHealthCapacity } = spec.upgradeStrategy;
-  const isBeside = !hasPersistentVolumes(spec) && (minimumHealthCapacity === 1 || maximumOverCapacity > 0);
-  const order = isBeside ? 'new ones first' : 'old ones first';
+  const startsNewFirst = !hasPersistentVolumes(spec) && (minimumHealthCapacity === 1 || maximumOverCapacity > 0);
+  const order = startsNewFirst ? 'new ones first' : 'old ones first';
   return `Restarts ${formatCounted(wanted, 'instance')}, ${order}.`;
 }
 
-function wordsOf(key: string, before: unknown, after: unknown): string {
+function describeField(key: string, before: unknown, after: unknown): string {
   if (MAPS.has(key)) return `${key} ${namesOf(before as object, after as object)}`;
   if (key === 'image') return `image ${imageText(before)} -> ${imageText(after)}`;
   if (isPlain(before) && isPlain(after)) return `${key} ${plain(before)} -> ${plain(after)}`;
@@ -130,7 +130,7 @@ function wordsOf(key: string, before: unknown, after: unknown): string {
 function namesOf(before: object, after: object): string {
   const [old, now] = [before as Readonly<Record<string, unknown>>, after as Readonly<Record<string, unknown>>];
   const names = [...new Set([...Object.keys(old), ...Object.keys(now)])].filter(
-    (name) => !isSame(old[name], now[name]),
+    (name) => !isDeepEqual(old[name], now[name]),
   );
   const signed = names.map(
     (name) => `${Object.hasOwn(old, name) ? (Object.hasOwn(now, name) ? '' : '-') : '+'}${sanitize(name)}`,
@@ -149,5 +149,5 @@ function isPlain(value: unknown): boolean {
 }
 
 function plain(value: unknown): string {
-  return value === undefined || value === '' ? 'none' : cutEnd(sanitize(String(value)), MAX_VALUE);
+  return value === undefined || value === '' ? 'none' : truncateEnd(sanitize(String(value)), MAX_VALUE);
 }

@@ -6,11 +6,11 @@ import type { AppReport } from '../../services/http/reports.js';
 import { sanitize } from '../../views/text/width.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ServicesSessionFlags, withServices } from '../services/services-session.js';
-import { checkWords, type ExecOptions, runInContainer } from '../task/exec-task.js';
+import { validateExecArgs, type ExecOptions, runInContainer } from '../task/exec-task.js';
 import { findContainer } from '../task/task-container.js';
-import { findAppAndInstance, nameOfApp, uuidOf } from './app-name.js';
+import { findAppAndInstance, nameOfApp, instanceUuid } from './app-name.js';
 import { LABEL_CHARS } from './log-tasks.js';
-import { refuseUnknownContainer, taskIn } from './pod-containers.js';
+import { refuseUnknownContainer, instanceTaskId } from './pod-containers.js';
 
 type Instance = NonNullable<AppReport['instances']>[number];
 
@@ -19,7 +19,7 @@ export function execInApp(
   options: Omit<ExecOptions, 'framework'>,
   flags: ServicesSessionFlags & { readonly container?: string | undefined },
 ): Promise<number> {
-  checkWords(options, 'app');
+  validateExecArgs(options, 'app');
   return withServices(flags, async ({ cluster, console, services }) => {
     const { meant, report } = await withinTimeout(cluster.timeoutMs, 'the app', async (signal) => {
       const { app, instance } = findAppAndInstance(await services.apps(signal), options.reference);
@@ -28,13 +28,13 @@ export function execInApp(
     refuseUnknownContainer(report, flags.container);
     const chosen = chooseInstance(report, meant);
     const task = await findContainer(
-      { reference: taskIn(chosen, flags.container), framework: undefined },
+      { reference: instanceTaskId(chosen, flags.container), framework: undefined },
       cluster,
     ).catch((error) => {
       throw explainMissingTask(error, chosen);
     });
     if (meant === undefined && (report.instances?.length ?? 0) > 1)
-      console.say(`mesoctl: in ${nameOfApp(report.id)}/${uuidOf(chosen.id).slice(0, LABEL_CHARS)} on ${task.hostname}`);
+      console.say(`mesoctl: in ${nameOfApp(report.id)}/${instanceUuid(chosen.id).slice(0, LABEL_CHARS)} on ${task.hostname}`);
     return runInContainer(options, task, cluster);
   });
 }
@@ -57,10 +57,10 @@ export function explainMissingTask(error: unknown, { isAgentAway, place, taskId 
  */
 export function chooseInstance(
   { id, instances = [] }: Pick<AppReport, 'id' | 'instances'>,
-  meant: string | undefined,
+  instanceRef: string | undefined,
 ): Instance {
   const name = nameOfApp(id);
-  if (meant === undefined) {
+  if (instanceRef === undefined) {
     const running = instances.filter(({ phase }) => phase === 'running');
     const rank = ({ isAgentAway, isReady }: Instance): number => (isAgentAway === true ? 2 : Number(!isReady));
     const [best] = running.sort((a, b) => rank(a) - rank(b) || (a.id < b.id ? -1 : 1));
@@ -68,8 +68,8 @@ export function chooseInstance(
     throw new MesoError('REFUSED', `no instance of ${name} runs`, { suggestions: [sh`mesoctl why app ${name}`] });
   }
   const suggestions = [sh`mesoctl app show ${name}`];
-  const [first, ...others] = instances.filter((one) => one.id === meant || uuidOf(one.id).startsWith(meant));
-  const shown = sanitize(meant);
+  const [first, ...others] = instances.filter((one) => one.id === instanceRef || instanceUuid(one.id).startsWith(instanceRef));
+  const shown = sanitize(instanceRef);
   if (first === undefined) throw new MesoError('NOT_FOUND', `${name} has no instance ${shown}`, { suggestions });
   if (others.length > 0)
     throw new MesoError('AMBIGUOUS', `${others.length + 1} instances of ${name} begin with "${shown}"`, {

@@ -5,30 +5,30 @@
 
 import { formatCounted } from '../../base/text/format.js';
 import { formatAmount } from '../../offers/resources/amount-text.js';
-import type { Reject, Wait } from '../../services/core/view.js';
+import type { OfferRejectionCount, LaunchQueueStatus } from '../../services/core/view.js';
 import type { AppReport } from '../../services/http/reports.js';
-import { engineText, needsDockerSemantics } from '../../services/placement/engine-needs.js';
+import { describeDockerEngineRequirement, needsDockerSemantics } from '../../services/placement/engine-needs.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
 import { persistentVolumesOf } from '../../services/spec/app-traits.js';
-import { rejectText } from '../../views/facts/app.js';
+import { offerRejectionText } from '../../views/facts/app.js';
 import type * as extension from '../../wire/gen/mesoctl-api.js';
 import { describeWhy } from '../launch/no-fit.js';
 import type { ServicesSession } from '../services/services-session.js';
-import { askWhyUnplaced } from '../why/ask-why.js';
-import { taskQuestion } from '../why/why-request.js';
+import { requestPlacementExplanation } from '../why/ask-why.js';
+import { buildWhyCall } from '../why/why-request.js';
 import { explainVolumes } from './app-volumes.js';
 
-export async function askForApp(
+export async function explainAppPlacement(
   { cluster }: Pick<ServicesSession, 'cluster'>,
   { spec, wait }: AppReport,
   signal: AbortSignal,
 ): Promise<extension.Response_Why> {
-  const answer = await askWhyUnplaced(cluster.client, questionOf(spec), rejectText(wait), signal);
-  return withOwnRules(answer, { spec, wait });
+  const answer = await requestPlacementExplanation(cluster.client, whyCallOf(spec), offerRejectionText(wait), signal);
+  return withSchedulerReasons(answer, { spec, wait });
 }
 
 /** Suggested fixes for each reason why the scheduler declines an agent that has capacity. */
-const REMEDIES: Readonly<Partial<Record<Reject['reason'], Pick<extension.Response_Why, 'first_step' | 'commands'>>>> = {
+const REMEDIES: Readonly<Partial<Record<OfferRejectionCount['reason'], Pick<extension.Response_Why, 'first_step' | 'commands'>>>> = {
   UnfulfilledConstraint: {
     first_step: 'Add an agent that meets its constraints, or loosen them.',
     commands: ['mesoctl agent list'],
@@ -42,12 +42,12 @@ const REMEDIES: Readonly<Partial<Record<Reject['reason'], Pick<extension.Respons
 };
 
 /** Extends the master's explanation with the scheduler's reasons for declining agents that have capacity. */
-export function withOwnRules(
+export function withSchedulerReasons(
   answer: extension.Response_Why,
   { spec, wait }: Pick<AppReport, 'spec' | 'wait'>,
 ): extension.Response_Why {
-  const ownRules = rejectText(wait);
-  const engine = engineText(spec);
+  const ownRules = offerRejectionText(wait);
+  const engine = describeDockerEngineRequirement(spec);
   const rejects = rejectsOf(wait);
   const isUnsuitable = rejects.length > 0 && rejects.every(({ reason }) => reason === 'UnfulfilledConstraint');
   // The master is unaware of the Docker requirement and sees only declined offers.
@@ -74,7 +74,7 @@ export function withOwnRules(
 
 /** Returns a short placement explanation, such as `3 agents have too few cpus, the largest 32.` */
 export async function explainWait(session: ServicesSession, report: AppReport, signal: AbortSignal): Promise<string> {
-  const answer = explainVolumes(report) ?? (await askForApp(session, report, signal));
+  const answer = explainVolumes(report) ?? (await explainAppPlacement(session, report, signal));
   const [reason, ...others] = answer.reasons ?? [];
   const [shortage, ...more] = reason?.shortages ?? [];
   if (reason?.code !== 'TOO_SMALL' || others.length > 0 || shortage === undefined || more.length > 0)
@@ -88,13 +88,13 @@ export async function explainWait(session: ServicesSession, report: AppReport, s
 
 const SIGNS = { IS: '=', LIKE: '~' } as const;
 
-function questionOf(spec: AppSpec): extension.Call_Why {
+function whyCallOf(spec: AppSpec): extension.Call_Why {
   const ports = (spec.container?.portMappings ?? spec.portDefinitions).length;
   const where = spec.constraints.flatMap(([field, operator, value = '']) =>
     operator === 'IS' || operator === 'LIKE' ? [`${field.replace(/^@/, '')}${SIGNS[operator]}${value}`] : [],
   );
   const volumes = persistentVolumesOf(spec).reduce((sum, { persistent }) => sum + persistent.size, 0);
-  return taskQuestion({
+  return buildWhyCall({
     cpus: String(spec.cpus),
     mem: String(spec.mem),
     disk: String(spec.disk + volumes),
@@ -105,6 +105,6 @@ function questionOf(spec: AppSpec): extension.Call_Why {
   });
 }
 
-function rejectsOf(wait: Wait | undefined): readonly Reject[] {
+function rejectsOf(wait: LaunchQueueStatus | undefined): readonly OfferRejectionCount[] {
   return (wait?.offers.rejects ?? []).filter(({ declined }) => declined > 0);
 }

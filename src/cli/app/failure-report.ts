@@ -1,7 +1,7 @@
 /** Adds the last task failure and the end of that task's log to the error of a deployment, so that the user needs no second command. */
 import { MesoError } from '../../base/error.js';
-import type { Session } from '../cluster/session.js';
-import { sentence } from '../services/plain-cause.js';
+import type { ClusterSession } from '../cluster/session.js';
+import { simplifyFailureMessage } from '../services/plain-cause.js';
 import type { LogName } from '../task/task-logs.js';
 
 /** The task that shows best why a deployment does not succeed. */
@@ -16,9 +16,9 @@ const MAX_LINE_LENGTH = 500;
 const LOG_TIMEOUT_MS = 5_000;
 
 /** Never rejects: a log that cannot be read is left out. */
-export async function withFailedTask(error: MesoError, task: FailedTask, session: Session): Promise<MesoError> {
+export async function withFailedTask(error: MesoError, task: FailedTask, session: ClusterSession): Promise<MesoError> {
   const log = await readLastLines(task.taskId, session);
-  const cause = sentence(task.message);
+  const cause = simplifyFailureMessage(task.message);
   const lines = [
     error.message,
     ...(task.message === '' || error.message.includes(cause) ? [] : [`Last failure: ${cause}`]),
@@ -28,7 +28,7 @@ export async function withFailedTask(error: MesoError, task: FailedTask, session
   return new MesoError(error.code, lines.join('\n'), { details, suggestions: error.suggestions });
 }
 
-async function readLastLines(taskId: string, session: Session): Promise<readonly string[]> {
+async function readLastLines(taskId: string, session: ClusterSession): Promise<readonly string[]> {
   const names = ['stdout', 'stderr'] as const;
   const chunks: Record<LogName, Uint8Array[]> = { stdout: [], stderr: [] };
   try {

@@ -1,7 +1,7 @@
 /** Selects the tasks of an app whose logs can be read. */
 import { containerTaskIdOf, parseTaskId } from '../../services/core/instance-id.js';
 import type { AppReport } from '../../services/http/reports.js';
-import { uuidOf } from './app-name.js';
+import { instanceUuid } from './app-name.js';
 
 export interface LogTask {
   readonly taskId: string;
@@ -17,37 +17,37 @@ export function labelWidthOf({ spec }: Pick<AppReport, 'spec'>): number {
 }
 
 /**
- * Returns the tasks of the instance with the ID or UUID prefix `meant`, or of all instances. It skips tasks without a
+ * Returns the tasks of the instance with the ID or UUID prefix `instanceRef`, or of all instances. It skips tasks without a
  * status update, because an instance is placed before the master knows its task.
  */
-export function logTasksOf({ instances = [] }: Pick<AppReport, 'instances'>, meant: string | undefined): LogTask[] {
+export function logTasksOf({ instances = [] }: Pick<AppReport, 'instances'>, instanceRef: string | undefined): LogTask[] {
   return instances.flatMap(({ containers = [], ends = [], id, incarnation, place, task, taskId }) => {
     if (place === undefined || task === undefined) return [];
-    if (place.containers === undefined) return ifMeant(id, taskId, meant);
-    const told = new Set([...containers, ...ends].map(({ name }) => name));
+    if (place.containers === undefined) return ifSelected(id, taskId, instanceRef);
+    const reported = new Set([...containers, ...ends].map(({ name }) => name));
     return place.containers
-      .filter((name) => told.has(name))
-      .flatMap((name) => ifMeant(id, containerTaskIdOf({ instanceId: id, incarnation }, name), meant));
+      .filter((name) => reported.has(name))
+      .flatMap((name) => ifSelected(id, containerTaskIdOf({ instanceId: id, incarnation }, name), instanceRef));
   });
 }
 
 /** The hosts of the instances that `logTasksOf` leaves out because their agent has not re-registered since a takeover. */
-export function absentHostsOf({ instances = [] }: Pick<AppReport, 'instances'>, meant: string | undefined): string[] {
+export function absentHostsOf({ instances = [] }: Pick<AppReport, 'instances'>, instanceRef: string | undefined): string[] {
   const absent = instances.filter(
     ({ id, isAgentAway, task, taskId }) =>
-      isAgentAway === true && task === undefined && ifMeant(id, taskId, meant).length > 0,
+      isAgentAway === true && task === undefined && ifSelected(id, taskId, instanceRef).length > 0,
   );
   return [...new Set(absent.flatMap(({ place }) => place?.host ?? []))];
 }
 
-/** The tasks of the instance that ended last, among those that `meant` matches. */
+/** The tasks of the instance that ended last, among those that `instanceRef` matches. */
 export function lastEndedTasks(
   { endedTasks = [] }: Pick<AppReport, 'endedTasks'>,
-  meant: string | undefined,
+  instanceRef: string | undefined,
 ): LogTask[] {
   const named = endedTasks.flatMap(({ taskId }) => {
     const name = parseTaskId(taskId);
-    return name === undefined ? [] : ifMeant(name.instanceId, taskId, meant).map((task) => ({ ...name, task }));
+    return name === undefined ? [] : ifSelected(name.instanceId, taskId, instanceRef).map((task) => ({ ...name, task }));
   });
   const [last] = named;
   return named
@@ -62,16 +62,16 @@ export function lastEndedTasks(
 export function failedSince(
   before: Pick<AppReport, 'lastFailure'>,
   { lastFailure }: Pick<AppReport, 'lastFailure'>,
-  meant: string | undefined,
+  instanceRef: string | undefined,
 ): LogTask[] {
   if (lastFailure === undefined || lastFailure.taskId === before.lastFailure?.taskId) return [];
   const name = parseTaskId(lastFailure.taskId);
-  return name === undefined ? [] : ifMeant(name.instanceId, lastFailure.taskId, meant);
+  return name === undefined ? [] : ifSelected(name.instanceId, lastFailure.taskId, instanceRef);
 }
 
-function ifMeant(instanceId: string, taskId: string, meant: string | undefined): LogTask[] {
-  const uuid = uuidOf(instanceId);
-  const isMeant = meant === undefined || uuid.startsWith(meant) || instanceId === meant;
+function ifSelected(instanceId: string, taskId: string, instanceRef: string | undefined): LogTask[] {
+  const uuid = instanceUuid(instanceId);
+  const isMeant = instanceRef === undefined || uuid.startsWith(instanceRef) || instanceId === instanceRef;
   const label = [uuid.slice(0, LABEL_CHARS), parseTaskId(taskId)?.container].filter(Boolean).join(' ');
   return isMeant ? [{ taskId, label }] : [];
 }

@@ -1,7 +1,7 @@
 /** Selects and formats the containers of a pod. */
 import { MesoError } from '../../base/error.js';
 import { formatScalar, formatSize } from '../../base/text/format.js';
-import { containerFactsOf } from '../../services/core/containers.js';
+import { containerDetailsOf } from '../../services/core/containers.js';
 import { containerTaskIdOf } from '../../services/core/instance-id.js';
 import { type Instance, liveContainersOf } from '../../services/core/model.js';
 import type { AppReport } from '../../services/http/reports.js';
@@ -18,7 +18,7 @@ export function refuseUnknownContainer({ id, spec }: Pick<AppReport, 'id' | 'spe
 }
 
 /** Returns an instance's task ID. For a pod, `container` selects the task and defaults to the first live container. */
-export function taskIn(instance: Instance, container: string | undefined): string {
+export function instanceTaskId(instance: Instance, container: string | undefined): string {
   const { id: instanceId, incarnation } = instance;
   return containerTaskIdOf({ instanceId, incarnation }, container ?? liveContainersOf(instance)[0]);
 }
@@ -27,12 +27,12 @@ export function taskIn(instance: Instance, container: string | undefined): strin
 export function containerRecords(instance: Instance) {
   const { ends, place } = instance;
   return (place?.containers ?? []).map((name) => {
-    const facts = containerFactsOf(instance, name);
+    const status = containerDetailsOf(instance, name);
     return {
       name,
-      task: taskIn(instance, name),
-      state: (ends?.find((end) => end.name === name) ?? facts)?.state ?? null,
-      healthy: facts?.isHealthy ?? null,
+      task: instanceTaskId(instance, name),
+      state: (ends?.find((end) => end.name === name) ?? status)?.state ?? null,
+      healthy: status?.isHealthy ?? null,
     };
   });
 }

@@ -6,12 +6,12 @@ import type { AppReport } from '../../services/http/reports.js';
 import { nameOfApp } from './app-name.js';
 
 /** Whether the deployment is paused or awaits manual promotion. */
-export function isResting({ rollout }: AppReport, deploymentId: string): boolean {
+export function needsManualAction({ rollout }: AppReport, deploymentId: string): boolean {
   return rollout?.deploymentId === deploymentId && (rollout.state === 'awaiting' || rollout.state === 'paused');
 }
 
 /** Returns a message with the next steps, or undefined if the rollout needs no manual action. */
-export function restingText({ id, rollout, spec }: AppReport): string | undefined {
+export function pausedRolloutMessage({ id, rollout, spec }: AppReport): string | undefined {
   const name = nameOfApp(id);
   const back = `Back: ${sh`mesoctl app abort ${name}`}`;
   if (rollout?.state === 'paused')

@@ -5,13 +5,13 @@ import { sh } from '../../base/text/shell-word.js';
 import { failedCheckCauseOf } from '../../services/core/failed-check.js';
 import type { Rollout } from '../../services/core/model.js';
 import type { AppReport } from '../../services/http/reports.js';
-import { sentence } from '../services/plain-cause.js';
+import { simplifyFailureMessage } from '../services/plain-cause.js';
 import { nameOfApp } from './app-name.js';
-import type { Look } from './app-watch.js';
+import type { AppObservation } from './app-watch.js';
 import type { FailedTask } from './failure-report.js';
-import { isResting } from './resting-change.js';
+import { needsManualAction } from './resting-change.js';
 
-export interface Expectation {
+export interface RolloutExpectation {
   readonly deploymentId: string;
   /** The command created the app. */
   readonly isNew: boolean;
@@ -30,20 +30,20 @@ const FAILED_CHANGES: Readonly<Partial<Record<Rollout['state'], string>>> = {
   cancelled: 'the change was ended by another one',
 };
 
-export class RolloutVerdict {
+export class RolloutEvaluator {
   /** The newest report. */
   report: AppReport | undefined;
   /** Kept from report to report, because a rollback removes the failed instances. */
   failedTask: FailedTask | undefined;
   readonly #name: string;
-  readonly #expected: Expectation;
+  readonly #expected: RolloutExpectation;
   readonly #confirmedTasks = new Set<string>();
   /** New tasks that were killed for a failed health check or a stalled launch. Each is replaced by another instance. */
   readonly #killedTasks = new Set<string>();
   /** When the change was accepted, by the scheduler's clock. */
   #changedAt: number | undefined;
 
-  constructor(id: string, expected: Expectation) {
+  constructor(id: string, expected: RolloutExpectation) {
     this.#name = nameOfApp(id);
     this.#expected = expected;
   }
@@ -53,7 +53,7 @@ export class RolloutVerdict {
   }
 
   /** Returns the report once all wanted instances are ready, or the change waits for a person. Throws REFUSED and TASK_FAILED. */
-  judge({ report, starts }: Look): AppReport | undefined {
+  judge({ report, starts }: AppObservation): AppReport | undefined {
     const { deploymentId, isReturning } = this.#expected;
     if (report === undefined || report.state === 'deleting')
       throw new MesoError('REFUSED', `${this.#name} was deleted meanwhile`, { suggestions: ['mesoctl app list'] });
@@ -65,7 +65,7 @@ export class RolloutVerdict {
     this.#refuseNeverRan(report, starts);
     if (!(isReturning && report.rollout?.state === 'returned')) this.#refuseFailedChange(report);
     this.#refuseCrashLoop(report, starts);
-    if (isResting(report, deploymentId)) return report;
+    if (needsManualAction(report, deploymentId)) return report;
     return !report.deployments.includes(deploymentId) && report.ready >= report.wanted ? report : undefined;
   }
 
@@ -74,7 +74,7 @@ export class RolloutVerdict {
    * process exists, so the caller accepts a result only after it has seen every new task twice, with a pause in between.
    */
   isConfirmed(report: AppReport): boolean {
-    if (isResting(report, this.#expected.deploymentId)) return true;
+    if (needsManualAction(report, this.#expected.deploymentId)) return true;
     const known = this.#confirmedTasks.size;
     const since = (this.#changedAt ?? 0) - VERSION_LEAD_MS;
     for (const { phase, place, taskId } of report.instances ?? [])
@@ -82,17 +82,17 @@ export class RolloutVerdict {
     return this.#confirmedTasks.size === known;
   }
 
-  #refuseNeverRan(report: AppReport, starts: Look['starts']): void {
+  #refuseNeverRan(report: AppReport, starts: AppObservation['starts']): void {
     if (!this.#expected.isNew || starts.hasRun || starts.failed < MAX_FAILED_STARTS) return;
     const why = starts.message || (report.lastFailure?.message ?? 'the agent gave no reason');
-    const message = `${this.#name} was started ${starts.failed} times and never ran: ${sentence(why)}`;
+    const message = `${this.#name} was started ${starts.failed} times and never ran: ${simplifyFailureMessage(why)}`;
     throw new MesoError('TASK_FAILED', message, {
       details: { app: report.id, failure: report.lastFailure },
       suggestions: this.#remedies(report),
     });
   }
 
-  #refuseCrashLoop(report: AppReport, { exits }: Look['starts']): void {
+  #refuseCrashLoop(report: AppReport, { exits }: AppObservation['starts']): void {
     const { deployments, instances = [], rollout, spec } = report;
     const isDeploying = deployments.includes(this.#expected.deploymentId);
     // The scheduler is going to pause or roll back this deployment, and the user wants to know that outcome.
@@ -102,7 +102,7 @@ export class RolloutVerdict {
       const exit = exits?.get(id);
       if (exit === undefined || exit.count < MAX_FAILED_STARTS || (isDeploying && version !== rollout?.to)) continue;
       this.failedTask = exit;
-      const why = exit.message === '' ? '.' : `: ${sentence(exit.message)}`;
+      const why = exit.message === '' ? '.' : `: ${simplifyFailureMessage(exit.message)}`;
       const message = `${this.#name} does not stay up: its task ended ${exit.count} times${why} It keeps being restarted.`;
       throw new MesoError('TASK_FAILED', message, {
         details: { app: report.id, failure: report.lastFailure },
@@ -117,7 +117,7 @@ export class RolloutVerdict {
       return;
     const { size } = this.#killedTasks.add(failure.taskId);
     if (size < MAX_FAILED_STARTS || instances.some(({ isReady, version }) => isReady && version === rollout.to)) return;
-    const message = `${this.#name} does not become ready: ${size} new tasks were killed. ${sentence(failure.message)} It keeps being restarted.`;
+    const message = `${this.#name} does not become ready: ${size} new tasks were killed. ${simplifyFailureMessage(failure.message)} It keeps being restarted.`;
     throw new MesoError('TASK_FAILED', message, {
       details: { app: report.id, failure },
       suggestions: this.#remedies(report),
@@ -142,7 +142,7 @@ export class RolloutVerdict {
     const ended = isAbandoned ? 'the change was not started' : FAILED_CHANGES[rollout.state];
     const what = isPaused ? 'the change failed and is paused' : ended;
     if (what === undefined) return;
-    const why = rollout.reason === undefined ? '.' : `: ${sentence(rollout.reason)}`;
+    const why = rollout.reason === undefined ? '.' : `: ${simplifyFailureMessage(rollout.reason)}`;
     const steps = [sh`mesoctl app resume ${name}`, sh`mesoctl app abort ${name}`];
     throw new MesoError('TASK_FAILED', `${name}: ${what}${why}`, {
       details: { rollout },

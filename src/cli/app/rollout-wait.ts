@@ -7,16 +7,16 @@ import { MesoError } from '../../base/error.js';
 import { sharedController, sharedSignal } from '../../base/system/shared-signal.js';
 import { formatSpan } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import { timerDelay } from '../../base/timer-delay.js';
+import { clampTimerDelay } from '../../base/timer-delay.js';
 import { pause } from '../../client/back-off.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { Progress } from '../progress.js';
 import { nameOfApp } from './app-name.js';
-import { AppWatch, type Look } from './app-watch.js';
+import { AppWatch, type AppObservation } from './app-watch.js';
 import type { ChangeSession } from './change-session.js';
 import { explainWait } from './explain-wait.js';
 import { withFailedTask } from './failure-report.js';
-import { RolloutVerdict, timeoutError } from './rollout-verdict.js';
+import { RolloutEvaluator, timeoutError } from './rollout-verdict.js';
 import { taskWarningsOf, warningText } from './task-warnings.js';
 
 /** A new task must stay up for this long before the command reports success. */
@@ -24,10 +24,10 @@ const CONFIRM_MS = 2_000;
 /** Delay before explaining a wait for an agent. Most instances are placed sooner. */
 const EXPLAIN_AFTER_MS = 3_000;
 
-class Late extends Error {}
+class WaitTimeout extends Error {}
 
 /** Refetches the app until `judge` returns a result. */
-type Until = <Result>(judge: (look: Look) => Result | undefined) => Promise<Result>;
+type Until = <Result>(evaluate: (observation: AppObservation) => Result | undefined) => Promise<Result>;
 
 /** Waits for the deployments of one command. Open it before submitting the change. */
 export class RolloutWait {
@@ -44,7 +44,7 @@ export class RolloutWait {
     this.#watch = watch;
     this.#late = late;
     this.#signal = signal;
-    this.#timer = setTimeout(() => late.abort(new Late()), timerDelay(options.timeoutMs));
+    this.#timer = setTimeout(() => late.abort(new WaitTimeout()), clampTimerDelay(options.timeoutMs));
   }
 
   static async open(options: ChangeSession): Promise<RolloutWait> {
@@ -74,24 +74,24 @@ export class RolloutWait {
     deploymentId: string,
     { isNew = false, isReturning = false },
   ): Promise<AppReport | undefined> {
-    const verdict = new RolloutVerdict(id, { deploymentId, isNew, isReturning });
+    const evaluator = new RolloutEvaluator(id, { deploymentId, isNew, isReturning });
     const follow = async (until: Until): Promise<AppReport> => {
       for (;;) {
-        const report = await until((look) => verdict.judge(look));
-        if (verdict.isConfirmed(report)) return report;
+        const report = await until((observation) => evaluator.judge(observation));
+        if (evaluator.isConfirmed(report)) return report;
         await pause(CONFIRM_MS, this.#signal);
         // A short --timeout does not turn an app that is ready, and has had no failure, into an error.
-        if (this.#late.signal.aborted && verdict.report?.lastFailure === undefined) return report;
+        if (this.#late.signal.aborted && evaluator.report?.lastFailure === undefined) return report;
       }
     };
     try {
-      return await this.#show(id, follow, () => verdict.report);
+      return await this.#show(id, follow, () => evaluator.report);
     } catch (error) {
       const isOfTasks = error instanceof MesoError && (error.code === 'TASK_FAILED' || error.code === 'TIMEOUT');
-      if (!isOfTasks || verdict.failedTask === undefined) throw error;
-      throw await withFailedTask(error, verdict.failedTask, this.#options.session.cluster);
+      if (!isOfTasks || evaluator.failedTask === undefined) throw error;
+      throw await withFailedTask(error, evaluator.failedTask, this.#options.session.cluster);
     } finally {
-      const { changedAt, report } = verdict;
+      const { changedAt, report } = evaluator;
       for (const warning of report === undefined ? [] : taskWarningsOf(report, changedAt))
         this.#options.session.console.say(`${nameOfApp(id)}: warning: ${warningText(warning)}`);
     }
@@ -100,13 +100,13 @@ export class RolloutWait {
   /** Waits until the app is fully deleted. Returns undefined if interrupted. */
   async gone(id: string): Promise<true | undefined> {
     let last: AppReport | undefined;
-    const judge = ({ report }: Look): true | undefined => {
+    const evaluate = ({ report }: AppObservation): true | undefined => {
       last = report;
       return report === undefined ? true : undefined;
     };
     return this.#show(
       id,
-      (until) => until(judge),
+      (until) => until(evaluate),
       () => last,
     );
   }
@@ -121,16 +121,16 @@ export class RolloutWait {
     const progress = new Progress(session.console, `${name}: waits`, () => performance.now());
     const explain = setTimeout(() => void this.#explain(last(), progress), EXPLAIN_AFTER_MS);
     try {
-      return await follow((judge) =>
-        this.#watch.until(id, (look) => {
-          const result = judge(look);
-          if (look.report !== undefined) progress.update(progressOf(look.report));
+      return await follow((evaluate) =>
+        this.#watch.until(id, (observation) => {
+          const result = evaluate(observation);
+          if (observation.report !== undefined) progress.update(progressOf(observation.report));
           return result;
         }),
       );
     } catch (error) {
       const { first } = this.#options.interrupts;
-      if (first === undefined && !(error instanceof Late)) throw error;
+      if (first === undefined && !(error instanceof WaitTimeout)) throw error;
       progress.end();
       if (first !== undefined) return this.#leave(name);
       throw timeoutError(name, last(), this.#options.timeoutMs);

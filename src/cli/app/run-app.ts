@@ -3,13 +3,13 @@
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { AppReport } from '../../services/http/reports.js';
-import { absoluteId, faultOfAppId } from '../../services/spec/app-id.js';
+import { absoluteId, validateAppId } from '../../services/spec/app-id.js';
 import { readApp } from '../../services/spec/read-app.js';
 import { isSpecErrors } from '../../services/spec/spec-errors.js';
 import { withinTimeout } from '../cluster/session.js';
 import type { ServicesSessionFlags } from '../services/services-session.js';
 import { nameOfApp } from './app-name.js';
-import { type AppInput, appOf } from './app-request.js';
+import { type AppInput, buildAppDefinition } from './app-request.js';
 import { appRecord } from './app-rows.js';
 import { type ChangeSession, withChangeSession } from './change-session.js';
 import { RolloutWait } from './rollout-wait.js';
@@ -22,9 +22,9 @@ export interface AppRunFlags extends ServicesSessionFlags {
 /** Returns the exit status. */
 export async function runApp(name: string, input: AppInput, flags: AppRunFlags): Promise<number> {
   const id = absoluteId(name);
-  const wrong = faultOfAppId(id);
+  const wrong = validateAppId(id);
   if (wrong !== undefined) throw new MesoError('BAD_INPUT', `"${name}": ${wrong}`);
-  const app = appOf(id, input, process.env);
+  const app = buildAppDefinition(id, input, process.env);
   const spec = readApp(app, { isPartial: false });
   if (isSpecErrors(spec))
     throw new MesoError(

@@ -2,9 +2,9 @@
 import { MesoError } from '../../base/error.js';
 import { readApp } from '../../services/spec/read-app.js';
 import { isSpecErrors } from '../../services/spec/spec-errors.js';
-import { type AppEditInput, parseEdit } from './app-edit.js';
+import { type AppEditInput, parseAppEdit } from './app-edit.js';
 import { nameOfApp } from './app-name.js';
-import { type AppChangeFlags, changeOne } from './change-apps.js';
+import { type AppChangeFlags, changeAppAndWait } from './change-apps.js';
 import { describeChange } from './describe-change.js';
 
 export interface AppSetFlags extends AppChangeFlags {
@@ -13,8 +13,8 @@ export interface AppSetFlags extends AppChangeFlags {
 
 /** Returns the exit status. */
 export function setApp(name: string, input: AppEditInput, flags: AppSetFlags): Promise<number> {
-  const edit = parseEdit(input, process.env);
-  return changeOne(name, flags, async (report, { console, services }, signal) => {
+  const edit = parseAppEdit(input, process.env);
+  return changeAppAndWait(name, flags, async (report, { console, services }, signal) => {
     const { id, spec, state, version } = report;
     const shown = nameOfApp(id);
     if (state === 'deleting') throw new MesoError('NOT_FOUND', `${shown} is being deleted`);

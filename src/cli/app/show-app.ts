@@ -13,20 +13,20 @@ import type { AppReport } from '../../services/http/reports.js';
 import { isOutdated, outdatedText } from '../../views/facts/app.js';
 import { nextCommandOf } from '../../views/facts/problems.js';
 import { withinTimeout } from '../cluster/session.js';
-import { formatDocument, type OutputForm, outputFormOf } from '../output-form.js';
+import { formatDocument, type OutputFormat, outputFormatOf } from '../output-form.js';
 import { imageFields, imageSemanticsOf } from '../services/image-fields.js';
 import { type ServicesSessionFlags, withServices } from '../services/services-session.js';
-import { type Fact, formatFacts, type Section } from '../show/facts.js';
+import { type DetailField, formatDetailFields, type DetailSection } from '../show/facts.js';
 import { formatTable } from '../table.js';
-import { findApp, nameOfApp, uuidOf } from './app-name.js';
+import { findApp, nameOfApp, instanceUuid } from './app-name.js';
 import { appRecord, createdAt } from './app-rows.js';
-import { awaitedOf, volumeLines, volumeState, volumesText } from './app-volumes.js';
+import { pendingReservations, volumeLines, volumeState, volumesText } from './app-volumes.js';
 import { containerLines, containerRecords } from './pod-containers.js';
 import { taskWarningsOf, warningText } from './task-warnings.js';
 
 export interface AppShowFlags extends ServicesSessionFlags {
   readonly json: boolean;
-  readonly output?: Exclude<OutputForm, 'wide'> | undefined;
+  readonly output?: Exclude<OutputFormat, 'wide'> | undefined;
 }
 
 const VERSIONS_SHOWN = 5;
@@ -34,14 +34,14 @@ const VERSIONS_SHOWN = 5;
 type Instance = NonNullable<AppReport['instances']>[number];
 
 export function showApp(name: string, flags: AppShowFlags): Promise<void> {
-  const form = outputFormOf(flags);
+  const form = outputFormatOf(flags);
   return withServices(flags, async ({ cluster, console, nowMs, services }) => {
     const report = await withinTimeout(cluster.timeoutMs, 'the app', async (signal) => {
       const found = findApp(await services.apps(signal), name);
       return (await services.app(found.id, signal)) ?? found;
     });
     if (form === 'name') return console.print(`${nameOfApp(report.id)}\n`);
-    if (form === 'json' || form === 'yaml') return console.print(await formatDocument(form, detailRecord(report)));
+    if (form === 'json' || form === 'yaml') return console.print(await formatDocument(form, appDetailRecord(report)));
     await console.print(describeApp(report, nowMs() / 1000));
     const next = nextOf(report);
     if (next !== undefined) console.hint(`\nNext: ${next}`);
@@ -49,7 +49,7 @@ export function showApp(name: string, flags: AppShowFlags): Promise<void> {
 }
 
 /** Returns an app as specified by docs/schemas/app-show.json. */
-export function detailRecord(report: AppReport): Readonly<Record<string, unknown>> {
+export function appDetailRecord(report: AppReport): Readonly<Record<string, unknown>> {
   const { instances = [], reservations = [], spec, versions } = report;
   return {
     ...appRecord(report),
@@ -84,7 +84,7 @@ export function detailRecord(report: AppReport): Readonly<Record<string, unknown
 export function describeApp(report: AppReport, now: number): string {
   const { instances = [], ready, spec, state, versions, wanted } = report;
   const headline = `${nameOfApp(report.id)} ${state}, ${ready} of ${wanted} ready`;
-  const sections: Section[] = [
+  const sections: DetailSection[] = [
     { title: 'Instances', lines: instanceLines(instances, now) },
     { title: 'Volumes', lines: volumeLines(report) },
   ];
@@ -96,10 +96,10 @@ export function describeApp(report: AppReport, now: number): string {
         .slice(0, VERSIONS_SHOWN)
         .map(({ by, version }) => [version, by?.principal, by?.message].filter(Boolean).join('  ')),
     });
-  return formatFacts(headline, factsOf(report, now), sections);
+  return formatDetailFields(headline, fieldsOf(report, now), sections);
 }
 
-function factsOf(report: AppReport, now: number): readonly Fact[] {
+function fieldsOf(report: AppReport, now: number): readonly DetailField[] {
   const { addresses, by, lastFailure, problem, rollout, spec, version, wait } = report;
   const { cmd, args, cpus, gpus, mem } = spec;
   const failure =
@@ -107,7 +107,7 @@ function factsOf(report: AppReport, now: number): readonly Fact[] {
     `${lastFailure.message || lastFailure.state} on ${lastFailure.host}, ${formatAgeOf(lastFailure.at / 1000, now)} ago`;
   return [
     ['problem', problem && [problem.summary, problem.cause].filter(Boolean).join('; ')],
-    ...taskWarningsOf(report).map((warning): Fact => ['warning', warningText(warning)]),
+    ...taskWarningsOf(report).map((warning): DetailField => ['warning', warningText(warning)]),
     ['outdated', outdatedText(report)],
     ['runs', cmd ?? args?.join(' ')],
     ...imageFields(spec),
@@ -136,7 +136,7 @@ function waitText(
   { count, delayLeftMs, since }: NonNullable<AppReport['wait']>,
   now: number,
 ): string {
-  const [awaited] = awaitedOf(report);
+  const [awaited] = pendingReservations(report);
   const lack = awaited === undefined ? 'no offer fits yet' : `its volumes are on ${awaited.place.host}`;
   const what = delayLeftMs > 0 ? `starts again in ${formatAge(delayLeftMs / 1000)}, after failures` : lack;
   return `${formatCounted(count, 'instance')} for ${formatAgeOf(since / 1000, now)}: ${what}`;
@@ -145,7 +145,7 @@ function waitText(
 function instanceLines(instances: readonly Instance[], now: number): readonly string[] {
   if (instances.length === 0) return [];
   const rows = instances.map(({ id, isAgentAway, isHealthy, isReady, phase, phaseSince, place }) => [
-    uuidOf(id).slice(0, 8),
+    instanceUuid(id).slice(0, 8),
     phase === 'running' && !isReady ? 'not ready' : phase,
     isHealthy === undefined ? '' : isHealthy ? 'good' : 'bad',
     place === undefined ? '' : `${place.host}${isAgentAway === true ? ' (not connected)' : ''}`,
@@ -162,7 +162,7 @@ function nextOf(report: AppReport): string | undefined {
   if (rollout?.state === 'paused') return sh`mesoctl app resume ${name}   or   mesoctl app abort ${name}`;
   if (rollout?.state === 'failed') return sh`mesoctl app rollback ${name}`;
   if (isOutdated(report)) return nextCommandOf({ kind: 'app', id, code: 'outdated' });
-  if (awaitedOf(report)[0]?.obstacle !== undefined) return sh`mesoctl why app ${name}`;
+  if (pendingReservations(report)[0]?.obstacle !== undefined) return sh`mesoctl why app ${name}`;
   if (state === 'failing' || state === 'degraded')
     return report.lastFailure?.cause === 'launch' ? sh`mesoctl why app ${name}` : sh`mesoctl app logs ${name}`;
   return state === 'waiting' || report.problem !== undefined ? sh`mesoctl why app ${name}` : undefined;

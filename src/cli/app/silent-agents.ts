@@ -3,7 +3,7 @@
  * the only symptom is a request without an answer.
  */
 import { MesoError } from '../../base/error.js';
-import { openAgent } from '../../client/agent-place.js';
+import { createAgentClient } from '../../client/agent-place.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import { hasSchedulerProtocol } from '../../services/core/check-targets.js';
 import { failedCheckOf } from '../../services/core/failed-check.js';
@@ -43,7 +43,7 @@ async function isSilent(client: Client, agentId: string, signal: AbortSignal): P
   const found = await client.find({ kind: 'AGENTS', reference: agentId, limit: 1 }, { signal }).catch(() => undefined);
   const { ip: host, port } = found?.matches?.[0]?.agent ?? {};
   if (host === undefined || port === undefined) return false;
-  const connection = openAgent(client, { agentId, host, port });
+  const connection = createAgentClient(client, { agentId, host, port });
   const timeout = AbortSignal.timeout(AGENT_TIMEOUT_MS);
   try {
     await connection.call({ type: 'GET_HEALTH' }, AbortSignal.any([signal, timeout]));

@@ -3,7 +3,7 @@ import type { RolloutStep } from '../../services/client/services-client.js';
 import { BaseCommand } from '../base-command.js';
 import { appArgs, rolloutFlags, servicesFlags } from '../services/services-flags.js';
 
-export abstract class SteerCommand extends BaseCommand {
+export abstract class RolloutControlCommand extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl app show APP',
     exits:
@@ -17,8 +17,8 @@ export abstract class SteerCommand extends BaseCommand {
   protected abstract readonly step: RolloutStep;
 
   async run(): Promise<void> {
-    const { args, flags } = await this.parse(SteerCommand);
-    const { steerChange } = await import('./change-apps.js');
-    process.exitCode = await steerChange(args.app, this.step, flags);
+    const { args, flags } = await this.parse(RolloutControlCommand);
+    const { controlRollout } = await import('./change-apps.js');
+    process.exitCode = await controlRollout(args.app, this.step, flags);
   }
 }

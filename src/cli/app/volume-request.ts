@@ -1,7 +1,7 @@
 /** Applies `--volume` to the volumes of an app. A source that is a name, as in `pgdata:/var/lib/postgresql`, is a persistent volume. Pure. */
 import { parseMegabytes } from '../../base/text/size.js';
 import type { AppVolume } from '../../services/spec/app-spec.js';
-import { badFlag, checkFlag } from '../bad-flag.js';
+import { invalidFlagError, checkFlag } from '../bad-flag.js';
 import { parseTaskVolume } from '../launch/task-volume.js';
 
 export interface VolumeInput {
@@ -21,9 +21,9 @@ export function withVolumes(
   const size = Math.ceil(checkFlag('--volume-size', parseMegabytes(volumeSize ?? DEFAULT_SIZE)));
   const given = volumes.map((text) => checkFlag('--volume', parseTaskVolume(text, { hasImage, allowsNames: true })));
   if (volumeSize !== undefined && given.every(({ source }) => source === undefined))
-    throw badFlag('--volume-size', 'it is the size of a persistent volume: add --volume NAME:PATH');
+    throw invalidFlagError('--volume-size', 'it is the size of a persistent volume: add --volume NAME:PATH');
   if (new Set(given.map(({ container_path }) => container_path)).size < given.length)
-    throw badFlag('--volume', 'two volumes are mounted at the same path: remove one');
+    throw invalidFlagError('--volume', 'two volumes are mounted at the same path: remove one');
   const all = [...existing];
   for (const { container_path: containerPath, host_path, mode, source } of given) {
     const name = source?.docker_volume?.name;

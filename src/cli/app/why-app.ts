@@ -11,23 +11,23 @@ import type { AppReport } from '../../services/http/reports.js';
 import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
 import { outdatedText, rolloutText } from '../../views/facts/app.js';
 import { withinTimeout } from '../cluster/session.js';
-import { formatDocument, type OutputForm, outputFormOf } from '../output-form.js';
-import { sentence } from '../services/plain-cause.js';
+import { formatDocument, type OutputFormat, outputFormatOf } from '../output-form.js';
+import { simplifyFailureMessage } from '../services/plain-cause.js';
 import { type ServicesSession, type ServicesSessionFlags, withServices } from '../services/services-session.js';
 import { explainLaunch } from '../task/explain-launch.js';
 import { remedyFor } from '../why/failure-remedy.js';
 import { explainImpairedTasks } from '../why/impaired-tasks.js';
-import { type WhyAnswer, whyRecord, whyText } from '../why/why-answer.js';
+import { type WhyExplanation, whyRecord, whyText } from '../why/why-answer.js';
 import { refuseTaskFlags, subjectOf, type TaskFlags } from '../why/why-request.js';
 import { findApp, nameOfApp } from './app-name.js';
 import { explainVolumes } from './app-volumes.js';
-import { askForApp } from './explain-wait.js';
+import { explainAppPlacement } from './explain-wait.js';
 import { findSilentAgents } from './silent-agents.js';
 import { taskWarningsOf } from './task-warnings.js';
 
 export interface WhyAppFlags extends ServicesSessionFlags {
   readonly json: boolean;
-  readonly output?: Exclude<OutputForm, 'wide'> | undefined;
+  readonly output?: Exclude<OutputFormat, 'wide'> | undefined;
   readonly agents: boolean;
 }
 
@@ -39,7 +39,7 @@ export function runWhyApp(name: string | undefined, flags: WhyAppFlags & TaskFla
 }
 
 function whyApp(name: string, flags: WhyAppFlags): Promise<void> {
-  const form = outputFormOf(flags);
+  const form = outputFormatOf(flags);
   return withServices(flags, async (session) => {
     const { cluster, console, services } = session;
     const { answer, report } = await withinTimeout(cluster.timeoutMs, 'the answer', async (signal) => {
@@ -55,21 +55,21 @@ function whyApp(name: string, flags: WhyAppFlags): Promise<void> {
   });
 }
 
-async function explainApp(report: AppReport, session: ServicesSession, signal: AbortSignal): Promise<WhyAnswer> {
+async function explainApp(report: AppReport, session: ServicesSession, signal: AbortSignal): Promise<WhyExplanation> {
   const { id, wait } = report;
   const ofVolumes = explainVolumes(report);
   if (ofVolumes !== undefined) return ofVolumes;
   if (wait === undefined || wait.delayLeftMs > 0) return explainPlaced(report, session, signal);
-  const answer = await askForApp(session, report, signal);
+  const answer = await explainAppPlacement(session, report, signal);
   const what = `${formatCounted(wait.count, 'instance')} of ${nameOfApp(id)} ${wait.count === 1 ? 'waits' : 'wait'} for an agent`;
-  return { ...answer, summary: `${what}. ${leavingText(report)}${answer.summary}` };
+  return { ...answer, summary: `${what}. ${maintenanceText(report)}${answer.summary}` };
 }
 
 async function explainPlaced(
   report: AppReport,
   { cluster: { client } }: ServicesSession,
   signal: AbortSignal,
-): Promise<WhyAnswer> {
+): Promise<WhyExplanation> {
   const { id, instances = [], spec } = report;
   const silent = await findSilentAgents(client, report, signal);
   const taskIds = instances
@@ -84,14 +84,14 @@ async function explainPlaced(
 }
 
 /** Mentions upcoming maintenance, for which replacements may be waiting although all instances are ready. */
-function leavingText({ instances = [] }: AppReport): string {
+function maintenanceText({ instances = [] }: AppReport): string {
   const times = instances.flatMap(({ leavingAt, phase }) => (phase === 'stopping' ? [] : (leavingAt ?? [])));
   if (times.length === 0) return '';
   const first = formatTime(times.reduce((a, b) => Math.min(a, b)) / 1000);
   return `Maintenance from ${first} on ends ${formatCounted(times.length, 'instance')}, replaced or not. `;
 }
 
-function toAnswer(summary: string, first_step: string, ...commands: string[]): WhyAnswer {
+function toAnswer(summary: string, first_step: string, ...commands: string[]): WhyExplanation {
   return { summary, first_step, commands };
 }
 
@@ -99,7 +99,7 @@ const NOTHING = 'Nothing.';
 const READ_LOG = 'See in its log why.';
 
 /** `silentAgentIds` is the result of `findSilentAgents`. Pure. */
-export function explainState(report: AppReport, silentAgentIds: readonly string[] = []): WhyAnswer {
+export function explainState(report: AppReport, silentAgentIds: readonly string[] = []): WhyExplanation {
   const answer = explainInstances(report, silentAgentIds);
   const warnings = taskWarningsOf(report);
   const summary = [answer.summary, ...warnings.map(({ message }) => message)].join(' ');
@@ -109,7 +109,7 @@ export function explainState(report: AppReport, silentAgentIds: readonly string[
     : { ...answer, summary };
 }
 
-function explainInstances(report: AppReport, silentAgentIds: readonly string[]): WhyAnswer {
+function explainInstances(report: AppReport, silentAgentIds: readonly string[]): WhyExplanation {
   const { id, lastFailure, ready, state, wait, wanted } = report;
   const name = nameOfApp(id);
   if (state === 'deleting')
@@ -129,7 +129,7 @@ function explainInstances(report: AppReport, silentAgentIds: readonly string[]):
 }
 
 /** Names the setting to change. Undefined if the last failure has no known cause, or belongs to an earlier definition. */
-function explainFailure(report: AppReport, summary: string): WhyAnswer | undefined {
+function explainFailure(report: AppReport, summary: string): WhyExplanation | undefined {
   const { id, instances = [], lastFailure, ready, spec, wanted } = report;
   const current = report.rollout === undefined ? instances.map(({ version }) => version) : [report.rollout.to];
   if (lastFailure?.cause === undefined || !current.includes(lastFailure.version)) return undefined;
@@ -154,16 +154,16 @@ function explainFailure(report: AppReport, summary: string): WhyAnswer | undefin
 }
 
 /** Explains a deployment that is paused, blocked, failed or unfinished. Undefined if there is none. */
-function explainRollout(report: AppReport): WhyAnswer | undefined {
+function explainRollout(report: AppReport): WhyExplanation | undefined {
   const { id, problem, ready, rollout, wanted } = report;
   const name = nameOfApp(id);
   const [abort, resume] = [sh`mesoctl app abort ${name}`, sh`mesoctl app resume ${name}`];
   const outdated = outdatedText(report);
   const sentences = [`${ready} of ${wanted} ready`, rollout && rolloutText(rollout), outdated].filter(Boolean);
-  const facts = `${sentences.join('. ')}.`;
+  const status = `${sentences.join('. ')}.`;
   if (rollout?.state === 'awaiting')
-    return toAnswer(`${name}: ${facts}`, 'Promote the new version, or abort.', sh`mesoctl app promote ${name}`, abort);
-  const withFailure = `${name}: ${facts}${lastFailureText(report)}`;
+    return toAnswer(`${name}: ${status}`, 'Promote the new version, or abort.', sh`mesoctl app promote ${name}`, abort);
+  const withFailure = `${name}: ${status}${lastFailureText(report)}`;
   if (rollout?.state === 'paused') return toAnswer(withFailure, 'Resume the deployment, or abort it.', resume, abort);
   if (problem?.code === 'deployment-failed' || (rollout?.state === 'failed' && outdated !== undefined))
     return (
@@ -171,14 +171,14 @@ function explainRollout(report: AppReport): WhyAnswer | undefined {
       toAnswer(withFailure, 'Deploy a corrected definition, or roll back.', sh`mesoctl app rollback ${name}`)
     );
   if (outdated !== undefined)
-    return toAnswer(`${name} is outdated: ${facts}`, 'Finish the deployment, or abort it.', resume, abort);
+    return toAnswer(`${name} is outdated: ${status}`, 'Finish the deployment, or abort it.', resume, abort);
   if (rollout?.state === 'blocked')
-    return toAnswer(`${name}: ${facts}`, 'Check the apps that it depends on.', 'mesoctl app list');
+    return toAnswer(`${name}: ${status}`, 'Check the apps that it depends on.', 'mesoctl app list');
   return undefined;
 }
 
 /** Explains instances that are not ready because their agent is absent. Their logs are out of reach too. Undefined if there are none. */
-function explainAgent(report: AppReport, silentAgentIds: readonly string[]): WhyAnswer | undefined {
+function explainAgent(report: AppReport, silentAgentIds: readonly string[]): WhyExplanation | undefined {
   const { id, instances = [], ready, wanted } = report;
   const missing = instances.filter((one) => isUnready(one) || (ready < wanted && !one.isReady));
   // `explainUnready` covers an agent that the master has marked unreachable.
@@ -209,7 +209,7 @@ function heldKillsText({ areHealthKillsHeld }: AppReport): string {
 }
 
 /** Enough instances are ready, but a deployment may be stuck, and tasks may have failed. */
-function explainReady(report: AppReport, silentAgentIds: readonly string[]): WhyAnswer {
+function explainReady(report: AppReport, silentAgentIds: readonly string[]): WhyExplanation {
   const { id, instances = [], problem, ready, rollout, wanted } = report;
   const name = nameOfApp(id);
   if (instances.some(isUnready)) return explainUnready(report);
@@ -221,7 +221,7 @@ function explainReady(report: AppReport, silentAgentIds: readonly string[]): Why
       sh`mesoctl agent show ${silent.host}`,
     );
   const launch = explainLaunch(report);
-  const change = rollout === undefined ? '' : ` ${sentence(rolloutText(rollout))}`;
+  const change = rollout === undefined ? '' : ` ${simplifyFailureMessage(rolloutText(rollout))}`;
   const summary = `${name} runs: ${ready} of ${wanted} ready.${change}${launch.text || lastFailureText(report)}`;
   const ofFailure = explainFailure(report, summary);
   if (ofFailure !== undefined) return ofFailure;
@@ -230,7 +230,7 @@ function explainReady(report: AppReport, silentAgentIds: readonly string[]): Why
   return toAnswer(summary, report.state === 'deploying' ? launch.firstStep : NOTHING);
 }
 
-function explainUnready(report: AppReport): WhyAnswer {
+function explainUnready(report: AppReport): WhyExplanation {
   const { id, instances = [], ready, wanted } = report;
   const name = nameOfApp(id);
   const count = `${ready} of ${wanted} instances of ${name} are ready`;
@@ -276,5 +276,5 @@ function isUnready({ isReady, phase }: NonNullable<AppReport['instances']>[numbe
 function lastFailureText({ instances = [], lastFailure, rollout }: AppReport): string {
   if (lastFailure === undefined) return '';
   const isCurrent = rollout !== undefined || instances.some(({ version }) => version === lastFailure.version);
-  return isCurrent ? ` Last failure: ${sentence(lastFailure.message || lastFailure.state)}` : '';
+  return isCurrent ? ` Last failure: ${simplifyFailureMessage(lastFailure.message || lastFailure.state)}` : '';
 }

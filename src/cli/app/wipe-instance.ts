@@ -6,8 +6,8 @@ import type { AppReport } from '../../services/http/reports.js';
 import { withinTimeout } from '../cluster/session.js';
 import { confirmByName } from '../confirm.js';
 import { type ServicesSessionFlags, withServices } from '../services/services-session.js';
-import { findApp, nameOfApp, uuidOf } from './app-name.js';
-import { labelOf, volumesText } from './app-volumes.js';
+import { findApp, nameOfApp, instanceUuid } from './app-name.js';
+import { shortInstanceId, volumesText } from './app-volumes.js';
 
 export interface WipeFlags extends ServicesSessionFlags {
   readonly confirm?: string | undefined;
@@ -29,7 +29,7 @@ export function wipeInstance(target: string, flags: WipeFlags): Promise<number> 
     });
     const { instanceId, place } = findVolumes(report, beginning);
     const name = nameOfApp(report.id);
-    const shown = `${name}/${labelOf({ instanceId })}`;
+    const shown = `${name}/${shortInstanceId({ instanceId })}`;
     const question = { text: `Delete the data of ${shown}?`, items: [`${volumesText(report)} on ${place.host}`] };
     const options = { confirm: flags.confirm, noInput: flags['no-input'] };
     if (!(await confirmByName({ ...question, name, hasDryRun: false }, options, console))) return 1;
@@ -47,7 +47,7 @@ function findVolumes({ id, reservations = [] }: AppReport, beginning: string) {
   const name = nameOfApp(id);
   const suggestions = [sh`mesoctl app show ${name}`];
   const [first, ...others] = reservations.filter(
-    ({ instanceId, state }) => state !== 'released' && uuidOf(instanceId).startsWith(beginning),
+    ({ instanceId, state }) => state !== 'released' && instanceUuid(instanceId).startsWith(beginning),
   );
   if (first === undefined)
     throw new MesoError('NOT_FOUND', `${name} has no instance ${beginning} with persistent volumes`, { suggestions });

@@ -1,7 +1,7 @@
 /** Provides the cluster name for confirmation prompts, so that users notice when they target the wrong cluster. */
 import { hostAndPort } from '../../net/address.js';
 import { clusterNameFor } from '../../views/facts/cluster-name.js';
-import { type ClusterClient, type Session, withinTimeout } from './session.js';
+import { type ClusterClient, type ClusterSession, withinTimeout } from './session.js';
 
 /**
  * Returns a label made of the context name and the cluster name. Falls back to a cluster ID prefix and the master's
@@ -11,7 +11,7 @@ export async function clusterNameOf({
   client,
   context,
   timeoutMs,
-}: Pick<Session<Pick<ClusterClient, 'getInfo'>>, 'client' | 'context' | 'timeoutMs'>): Promise<string> {
+}: Pick<ClusterSession<Pick<ClusterClient, 'getInfo'>>, 'client' | 'context' | 'timeoutMs'>): Promise<string> {
   const { cluster_name, cluster_id, master_info } = await withinTimeout(
     timeoutMs,
     'the name of the cluster',

@@ -6,13 +6,13 @@
 import { distance } from 'fastest-levenshtein';
 import { MesoError } from '../../base/error.js';
 import { shortId } from '../../base/text/format.js';
-import { taskStateWord } from '../../views/facts/task.js';
+import { taskStateLabel } from '../../views/facts/task.js';
 import { sanitize } from '../../views/text/width.js';
 import type { Kind, Response_Match } from '../../wire/gen/mesoctl-api.js';
-import { isOver } from '../../wire/task-state.js';
+import { isTerminalOrCompleted } from '../../wire/task-state.js';
 import type { ClusterClient } from './session.js';
 
-type Life = 'alive' | 'away' | 'over';
+type Liveness = 'alive' | 'away' | 'over';
 
 /** Describes a type of object that commands look up by ID or name. */
 export interface ReferenceKind {
@@ -29,7 +29,7 @@ export interface ReferenceKind {
    * Returns whether the object is active (`alive`), unreachable (`away`) or terminated (`over`). Objects that share a
    * name are preferred in that order.
    */
-  lifeOf(match: Response_Match): Life;
+  lifeOf(match: Response_Match): Liveness;
   /** Returns the timestamp that is used to pick the newest match, in Unix seconds. */
   sinceOf(match: Response_Match): number | undefined;
   /** Describes a candidate for an ambiguity error. */
@@ -45,12 +45,12 @@ export const TASK_REFERENCE: ReferenceKind = {
   namesOf: ({ task }) => [task?.name],
   // A terminal task stays in the live list until its status update is acknowledged.
   lifeOf: ({ task }) => {
-    if (task === undefined || isOver(task)) return 'over';
+    if (task === undefined || isTerminalOrCompleted(task)) return 'over';
     return task.place === 'UNREACHABLE' ? 'away' : 'alive';
   },
   sinceOf: ({ task }) => task?.launched_at ?? task?.since,
   describe: ({ task, agent, framework }) => {
-    const words = [task?.task_id.value, task === undefined ? undefined : taskStateWord(task.state), agent?.hostname];
+    const words = [task?.task_id.value, task === undefined ? undefined : taskStateLabel(task.state), agent?.hostname];
     return words.concat(framework?.name).filter(Boolean).join(' ');
   },
 };
@@ -102,15 +102,15 @@ export interface FindOptions {
 }
 
 /** Maximum number of matches that are searched for a live one. This is the master's own limit. */
-const CANDIDATES = 100;
-const CANDIDATES_TOLD = 10;
+const MAX_CANDIDATES = 100;
+const MAX_LISTED_CANDIDATES = 10;
 /** Maximum number of names with a common prefix that are fetched for a "did you mean" suggestion. */
 const NEAR_LIMIT = 100;
 const MAX_DISTANCE = 2;
 const LETTERS_PER_MISTAKE = 3;
 
 /** Returns the one matching object with its details. Rejects with NOT_FOUND or AMBIGUOUS. */
-export async function findOne(
+export async function resolveReference(
   client: Pick<ClusterClient, 'find'>,
   of: ReferenceKind,
   reference: string,
@@ -122,16 +122,16 @@ export async function findOne(
     total,
     matches = [],
     awaited_agents: awaited = 0,
-  } = await client.find({ kind: of.kind, reference, limit: CANDIDATES, ...scope }, { signal });
+  } = await client.find({ kind: of.kind, reference, limit: MAX_CANDIDATES, ...scope }, { signal });
   const [match] = matches;
   if (total === 1 && match !== undefined) return match;
   if (total === 0) throw notFound(of, reference, { near: await findNear(client, of, reference, signal), awaited });
   const isWhole = total === matches.length || matches.at(-1)?.task?.place === 'COMPLETED';
   const isNamed = matches.every((match) => of.idOf(match) === reference || of.namesOf(match).includes(reference));
   // A partial ID stays ambiguous even if only one match is alive.
-  const bearer = isWhole && isNamed ? findBearer(of, matches, isCareful) : undefined;
-  const found = bearer === undefined ? undefined : await findAgain(client, of, bearer, signal);
-  if (found === undefined) throw ambiguous(of, reference, total, matches.slice(0, CANDIDATES_TOLD));
+  const preferred = isWhole && isNamed ? pickPreferredMatch(of, matches, isCareful) : undefined;
+  const found = preferred === undefined ? undefined : await fetchDetails(client, of, preferred, signal);
+  if (found === undefined) throw ambiguous(of, reference, total, matches.slice(0, MAX_LISTED_CANDIDATES));
   return found;
 }
 
@@ -139,19 +139,19 @@ export async function findOne(
  * Picks among objects with the same name: the only live one, otherwise the only unreachable one, otherwise the newest.
  * Returns undefined if the choice is ambiguous.
  */
-function findBearer(
+function pickPreferredMatch(
   of: ReferenceKind,
   matches: readonly Response_Match[],
   isCareful: boolean,
 ): Response_Match | undefined {
-  const those = (...lives: readonly Life[]) => matches.filter((match) => lives.includes(of.lifeOf(match)));
+  const those = (...lives: readonly Liveness[]) => matches.filter((match) => lives.includes(of.lifeOf(match)));
   const living = [isCareful ? those('alive', 'away') : those('alive'), those('away')].find(({ length }) => length > 0);
   if (living !== undefined) return living.length === 1 ? living[0] : undefined;
   return [...matches].sort((a, b) => (of.sinceOf(b) ?? 0) - (of.sinceOf(a) ?? 0))[0];
 }
 
 /** Fetches a match again by its full ID, because FIND includes details only for a unique match. */
-async function findAgain(
+async function fetchDetails(
   client: Pick<ClusterClient, 'find'>,
   of: ReferenceKind,
   match: Response_Match,
@@ -179,18 +179,18 @@ function candidateOf(of: ReferenceKind, match: Response_Match): object {
   return { id: of.idOf(match), ...(framework === undefined ? {} : { framework_id: framework }) };
 }
 
-interface Nothing {
+interface NotFoundHints {
   /** The most similar existing name. */
   readonly near: string | undefined;
   /** Number of agents that have not reregistered with a new leader. Their tasks are still unknown. */
   readonly awaited: number;
 }
 
-function notFound(of: ReferenceKind, reference: string, { near, awaited }: Nothing): MesoError {
+function notFound(of: ReferenceKind, reference: string, { near, awaited }: NotFoundHints): MesoError {
   const guess = near === undefined ? '' : ` Did you mean ${sanitize(near)}?`;
   const agents = awaited === 1 ? '1 agent has' : `${awaited} agents have`;
-  const hope = awaited === 0 ? '' : ` ${agents} not returned to the new leader yet: it may be there.`;
-  return new MesoError('NOT_FOUND', `no ${of.one} "${reference}".${guess}${hope}`, {
+  const recoveryNote = awaited === 0 ? '' : ` ${agents} not returned to the new leader yet: it may be there.`;
+  return new MesoError('NOT_FOUND', `no ${of.one} "${reference}".${guess}${recoveryNote}`, {
     details: {
       reference,
       ...(near === undefined ? {} : { did_you_mean: near }),
@@ -213,7 +213,7 @@ async function findNear(
       { kind: of.kind, reference: beginning, limit: NEAR_LIMIT, complete: true },
       { signal },
     );
-    const near = nearest(
+    const near = closestName(
       reference,
       matches.flatMap((match) => [of.idOf(match), ...of.namesOf(match)]),
     );
@@ -223,7 +223,7 @@ async function findNear(
 }
 
 /** Returns the name with the smallest edit distance to `reference`, or undefined if none is close. */
-export function nearest(reference: string, names: readonly (string | undefined)[]): string | undefined {
+export function closestName(reference: string, names: readonly (string | undefined)[]): string | undefined {
   const allowed = Math.min(MAX_DISTANCE, Math.ceil(reference.length / LETTERS_PER_MISTAKE));
   let best: { readonly name: string; readonly steps: number } | undefined;
   for (const name of names) {

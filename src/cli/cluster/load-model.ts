@@ -2,11 +2,11 @@
 import type { ClusterModel } from '../../views/model/cluster-model.js';
 import { createClusterModel } from '../../views/model/cluster-model.js';
 import type { Kind } from '../../wire/gen/mesoctl-api.js';
-import { type Session, withinTimeout } from './session.js';
+import { type ClusterSession, withinTimeout } from './session.js';
 
 /** Loads the given `kinds`, or everything if the list is empty. Rejects if no master responds, or with TIMEOUT. */
 export async function loadModel(
-  { client, timeoutMs, nowMs }: Session,
+  { client, timeoutMs, nowMs }: ClusterSession,
   kinds: readonly Kind[],
   what: string,
 ): Promise<ClusterModel> {

@@ -8,7 +8,7 @@ import type { RowOf, TableName } from '../../views/facts/rows.js';
 import { TASK_JSON } from '../../views/facts/task.js';
 import type { Kind } from '../../wire/gen/mesoctl-api.js';
 
-export interface Noun<N extends TableName> {
+export interface EntityType<N extends TableName> {
   readonly table: N;
   readonly one: string;
   readonly many: string;
@@ -19,7 +19,7 @@ export interface Noun<N extends TableName> {
   readonly json: readonly JsonField<RowOf[N]>[];
 }
 
-export const TASKS: Noun<'tasks'> = {
+export const TASKS: EntityType<'tasks'> = {
   table: 'tasks',
   one: 'task',
   many: 'tasks',
@@ -28,7 +28,7 @@ export const TASKS: Noun<'tasks'> = {
   json: TASK_JSON,
 };
 
-export const AGENTS: Noun<'agents'> = {
+export const AGENTS: EntityType<'agents'> = {
   table: 'agents',
   one: 'agent',
   many: 'agents',
@@ -37,7 +37,7 @@ export const AGENTS: Noun<'agents'> = {
   json: AGENT_JSON,
 };
 
-export const FRAMEWORKS: Noun<'frameworks'> = {
+export const FRAMEWORKS: EntityType<'frameworks'> = {
   table: 'frameworks',
   one: 'framework',
   many: 'frameworks',
@@ -46,7 +46,7 @@ export const FRAMEWORKS: Noun<'frameworks'> = {
   json: FRAMEWORK_JSON,
 };
 
-export const OFFERS: Noun<'offers'> = {
+export const OFFERS: EntityType<'offers'> = {
   table: 'offers',
   one: 'offer',
   many: 'offers',
@@ -55,7 +55,7 @@ export const OFFERS: Noun<'offers'> = {
   json: OFFER_JSON,
 };
 
-export const ROLES: Noun<'roles'> = {
+export const ROLES: EntityType<'roles'> = {
   table: 'roles',
   one: 'role',
   many: 'roles',

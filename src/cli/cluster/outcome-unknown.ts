@@ -2,12 +2,12 @@
 import { MesoError } from '../../base/error.js';
 
 /**
- * Reports that the leader was lost while `what` was in flight. `look` is a command that shows whether it took effect.
+ * Reports that the leader was lost while `what` was in flight. `verifyCommand` is a command that shows whether it took effect.
  */
-export function outcomeUnknown(what: string, cause: MesoError, look: string): MesoError {
+export function outcomeUnknown(what: string, cause: MesoError, verifyCommand: string): MesoError {
   return new MesoError(
     'OUTCOME_UNKNOWN',
     `the leader was lost while ${what} was on its way. It may or may not have happened.`,
-    { cause, details: cause.details, suggestions: [look] },
+    { cause, details: cause.details, suggestions: [verifyCommand] },
   );
 }

@@ -5,7 +5,7 @@
 import { MesoError } from '../../base/error.js';
 import type * as master from '../../wire/gen/master.js';
 import { outcomeUnknown } from './outcome-unknown.js';
-import { type Session, withinTimeout } from './session.js';
+import { type ClusterSession, withinTimeout } from './session.js';
 
 export interface SendOptions {
   /** Validates the call without applying it. */
@@ -18,7 +18,7 @@ export interface SendOptions {
 export async function sendChange(
   call: master.Call,
   { dryRun, look }: SendOptions,
-  { client, timeoutMs }: Pick<Session, 'client' | 'timeoutMs'>,
+  { client, timeoutMs }: Pick<ClusterSession, 'client' | 'timeoutMs'>,
 ): Promise<void> {
   try {
     await withinTimeout(timeoutMs, `the answer to ${call.type}`, async (signal) => {

@@ -3,14 +3,14 @@ import { setMaxListeners } from 'node:events';
 import { MesoError } from '../../base/error.js';
 import { systemClock } from '../../base/system/clock.js';
 import { formatSpan } from '../../base/text/format.js';
-import { timerDelay } from '../../base/timer-delay.js';
+import { clampTimerDelay } from '../../base/timer-delay.js';
 import type { Access } from '../../client/access.js';
 import { OperatorClient } from '../../client/operator-client.js';
-import { timeoutFrom } from '../client-flags.js';
+import { parseTimeoutFlag } from '../client-flags.js';
 import { type Console, openConsole } from '../console.js';
-import { type ClusterFlags, withContext } from '../context/choose-cluster.js';
-import type { Context } from '../context/contexts.js';
-import { reachCluster, refreshContext } from '../context/reach-cluster.js';
+import { type ClusterFlags, addContextToError } from '../context/choose-cluster.js';
+import type { ClusterContext } from '../context/contexts.js';
+import { resolveClusterAccess, refreshContext } from '../context/reach-cluster.js';
 
 export interface SessionFlags extends ClusterFlags {
   readonly timeout: string;
@@ -33,11 +33,11 @@ export type ClusterClient = Pick<
   | 'watch'
 >;
 
-export interface Session<Client = ClusterClient> {
+export interface ClusterSession<Client = ClusterClient> {
   readonly client: Client;
   readonly console: Console;
   /** The context that selected the cluster, if any. */
-  readonly context?: Context | undefined;
+  readonly context?: ClusterContext | undefined;
   /** Trusted CAs and credentials for the masters. Undefined if there are none. */
   readonly access?: Access | undefined;
   readonly timeoutMs: number;
@@ -53,10 +53,10 @@ const UNREACHABLE_TIMEOUT_MS = 1_200;
  */
 export async function withSession<T>(
   flags: SessionFlags,
-  run: (session: Session<OperatorClient>) => Promise<T>,
+  run: (session: ClusterSession<OperatorClient>) => Promise<T>,
 ): Promise<T> {
-  const timeoutMs = timeoutFrom(flags.timeout);
-  const cluster = await reachCluster(flags, process.env);
+  const timeoutMs = parseTimeoutFlag(flags.timeout);
+  const cluster = await resolveClusterAccess(flags, process.env);
   const { access, context, masters } = cluster;
   // The timeout is divided among the masters. Learned ones must not shorten the share of the configured ones.
   const unreachableTimeoutMs =
@@ -69,33 +69,33 @@ export async function withSession<T>(
     await refreshContext(cluster, client.master, process.env);
     return result;
   } catch (error) {
-    throw withContext(error, cluster);
+    throw addContextToError(error, cluster);
   } finally {
     client.close();
   }
 }
 
 /**
- * Runs `ask` with a signal that aborts with TIMEOUT at the deadline. `what` names the response in the error, such as
+ * Runs `request` with a signal that aborts with TIMEOUT at the deadline. `what` names the response in the error, such as
  * "the list of tasks".
  */
 export async function withinTimeout<T>(
   timeoutMs: number,
   what: string,
-  ask: (signal: AbortSignal) => Promise<T>,
+  request: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const late = new AbortController();
   // One signal for all requests of a command, which may be about hundreds of tasks at once.
   setMaxListeners(0, late.signal);
-  const timer = setTimeout(() => late.abort(tooLate(what, timeoutMs)), timerDelay(timeoutMs));
+  const timer = setTimeout(() => late.abort(responseTimeoutError(what, timeoutMs)), clampTimerDelay(timeoutMs));
   try {
-    return await ask(late.signal);
+    return await request(late.signal);
   } finally {
     clearTimeout(timer);
   }
 }
 
-export function tooLate(what: string, timeoutMs: number): MesoError {
+export function responseTimeoutError(what: string, timeoutMs: number): MesoError {
   const text = `${what} did not come within ${formatSpan(timeoutMs)}`;
   return new MesoError('TIMEOUT', text, { suggestions: ['--timeout 2mins to wait longer'] });
 }

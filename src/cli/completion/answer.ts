@@ -5,7 +5,7 @@
  */
 
 import { type BashLine, quoteForBash } from './bash-line.js';
-import type { Candidate } from './complete.js';
+import type { CompletionCandidate } from './complete.js';
 
 export const SHELLS = ['bash', 'zsh', 'fish'] as const;
 export type Shell = (typeof SHELLS)[number];
@@ -19,13 +19,13 @@ type Directive = 'words' | 'open' | 'files';
 const UNPRINTABLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cs}]/u;
 const MAX_CANDIDATES = 200;
 
-export interface Answerable {
-  readonly candidates: readonly Candidate[];
+export interface CompletionOutput {
+  readonly candidates: readonly CompletionCandidate[];
   readonly files: boolean;
 }
 
 /** Formats candidates for zsh and fish as `value TAB description`. */
-export function formatAnswer({ candidates, files }: Answerable): string {
+export function formatCompletions({ candidates, files }: CompletionOutput): string {
   if (files) return 'files\n';
   const shown = printable(candidates);
   return `${lines(
@@ -38,8 +38,8 @@ export function formatAnswer({ candidates, files }: Answerable): string {
  * Formats candidates for bash. Bash inserts them verbatim, so they are quoted and lack the prefix that bash keeps. When
  * bash only lists them (`isListing`), they are unquoted and have descriptions.
  */
-export function formatBashAnswer(
-  { candidates, files }: Answerable,
+export function formatBashCompletions(
+  { candidates, files }: CompletionOutput,
   line: Pick<BashLine, 'kept' | 'quote'>,
   { isListing, columns }: { readonly isListing: boolean; readonly columns: number },
 ): string {
@@ -55,7 +55,7 @@ export function formatBashAnswer(
 }
 
 /** Formats candidates as `value  description`, padded so that bash prints one per line. */
-function listed(candidates: readonly Candidate[], columns: number): string[] {
+function listed(candidates: readonly CompletionCandidate[], columns: number): string[] {
   const widest = Math.max(...candidates.map(({ value }) => value.length));
   return candidates.map(({ value, description }) => {
     const text = `${value.padEnd(widest)}  ${description}`.trimEnd();
@@ -63,7 +63,7 @@ function listed(candidates: readonly Candidate[], columns: number): string[] {
   });
 }
 
-function printable(candidates: readonly Candidate[]): readonly Candidate[] {
+function printable(candidates: readonly CompletionCandidate[]): readonly CompletionCandidate[] {
   return candidates
     .filter(({ value }) => value !== '' && !UNPRINTABLE.test(value))
     .slice(0, MAX_CANDIDATES)
@@ -71,7 +71,7 @@ function printable(candidates: readonly Candidate[]): readonly Candidate[] {
 }
 
 /** Suppresses the trailing space if all candidates are incomplete, such as `--output=` or `a,`. */
-function directiveOf(candidates: readonly Candidate[]): Directive {
+function directiveOf(candidates: readonly CompletionCandidate[]): Directive {
   return candidates.length > 0 && candidates.every(({ value }) => /[=,/]$/.test(value)) ? 'open' : 'words';
 }
 

@@ -4,17 +4,17 @@
  * type. This module is pure.
  */
 import { LEADING_FLAGS } from '../arguments.js';
-import { briefOfSummary, briefOfTopic } from '../brief.js';
+import { shortenSummary, shortenTopicDescription } from '../brief.js';
 import { HELP_TOPICS } from '../help-topics.js';
-import { translateCommand } from '../usual-names.js';
+import { expandCommandAlias } from '../usual-names.js';
 
-export interface Candidate {
+export interface CompletionCandidate {
   readonly value: string;
   /** A few words; may be empty. */
   readonly description: string;
 }
 
-export type LiveKind =
+export type DynamicCompletionKind =
   | 'TASKS'
   | 'AGENTS'
   | 'FRAMEWORKS'
@@ -32,9 +32,9 @@ export type LiveKind =
 
 export interface Completion {
   /** Candidates that start with the typed text, most useful first. */
-  readonly candidates: readonly Candidate[];
+  readonly candidates: readonly CompletionCandidate[];
   /** A query to the cluster for names that start with `reference`. `head` is prepended to each result. */
-  readonly live?: LiveWish | undefined;
+  readonly live?: DynamicCompletionRequest | undefined;
   /** Whether the shell should complete file names. */
   readonly files: boolean;
   /** The values of `--master` and `--context` on the line. */
@@ -42,8 +42,8 @@ export interface Completion {
   readonly context?: string | undefined;
 }
 
-export interface LiveWish {
-  readonly kind: LiveKind;
+export interface DynamicCompletionRequest {
+  readonly kind: DynamicCompletionKind;
   readonly reference: string;
   readonly head: string;
   /** The task whose sandbox paths are completed. */
@@ -91,7 +91,7 @@ export interface CommandTree {
 
 const NOTHING: Completion = { candidates: [], files: false };
 
-const LIVE_KINDS: Readonly<Record<string, LiveKind>> = {
+const LIVE_KINDS: Readonly<Record<string, DynamicCompletionKind>> = {
   TASK: 'TASKS',
   AGENT: 'AGENTS',
   FRAMEWORK: 'FRAMEWORKS',
@@ -112,7 +112,7 @@ const FILE_KINDS = new Set(['FILE', 'PATH', 'DIR']);
 export function complete(tree: CommandTree, words: readonly string[], current: string): Completion {
   // Arguments after `--` belong to the task.
   if (words.includes('--')) return { ...NOTHING, files: true };
-  const line = readLine(tree, translateCommand(words));
+  const line = readLine(tree, expandCommandAlias(words));
   const answer = completeWord(tree, line, current);
   return { ...answer, ...line.cluster };
 }
@@ -192,23 +192,23 @@ function hasMore(tree: CommandTree, path: readonly string[]): boolean {
 }
 
 /** Returns the subcommands of `path`, or the top-level groups and commands if `path` is empty. */
-function nextWords(tree: CommandTree, path: readonly string[]): readonly Candidate[] {
+function nextWords(tree: CommandTree, path: readonly string[]): readonly CompletionCandidate[] {
   const depth = path.length;
-  const found = new Map<string, Candidate>();
+  const found = new Map<string, CompletionCandidate>();
   for (const { id, hidden, summary } of tree.commands) {
     const parts = id.split(':');
     const value = parts[depth];
     if (hidden === true || value === undefined || path.some((word, i) => word !== parts[i]) || found.has(value))
       continue;
     const topic = tree.topics[parts.slice(0, depth + 1).join(':')]?.description ?? '';
-    const description = parts.length === depth + 1 ? briefOfSummary(summary ?? '') : briefOfTopic(topic);
+    const description = parts.length === depth + 1 ? shortenSummary(summary ?? '') : shortenTopicDescription(topic);
     found.set(value, { value, description });
   }
   const words = [...found.values()].sort((left, right) => (left.value < right.value ? -1 : 1));
   return depth > 0 ? words : [...words, { value: 'help', description: 'show help for a command or topic' }];
 }
 
-function helpCandidates(tree: CommandTree, path: readonly string[]): readonly Candidate[] {
+function helpCandidates(tree: CommandTree, path: readonly string[]): readonly CompletionCandidate[] {
   const commands = nextWords(tree, path).filter(({ value }) => value !== 'help');
   if (path.length > 0) return commands;
   return [...commands, ...HELP_TOPICS.map(({ name, summary }) => ({ value: name, description: summary }))];
@@ -243,11 +243,11 @@ function leadingFlags(tree: CommandTree): readonly FlagMetadata[] {
   return [...found.values()];
 }
 
-function flagCandidates(tree: CommandTree, { command, given }: Line, current: string): readonly Candidate[] {
+function flagCandidates(tree: CommandTree, { command, given }: Line, current: string): readonly CompletionCandidate[] {
   const flags = (command === undefined ? leadingFlags(tree) : Object.values(command.flags))
     .filter(({ name, hidden, multiple }) => hidden !== true && (multiple === true || !given.has(name)))
     .sort((left, right) => (left.name < right.name ? -1 : 1));
-  const candidates = flags.flatMap(({ name, allowNo, summary = '' }): Candidate[] => {
+  const candidates = flags.flatMap(({ name, allowNo, summary = '' }): CompletionCandidate[] => {
     const plain = { value: `--${name}`, description: summary };
     // Offer negated flags only after `--n`, because they would double the list.
     return allowNo === true && current.startsWith('--n')
@@ -336,6 +336,6 @@ function splitAtEquals(word: string): readonly [string, string | undefined] {
   return at < 0 ? [word, undefined] : [word.slice(0, at), word.slice(at + 1)];
 }
 
-function starting(typed: string, candidates: readonly Candidate[]): Completion {
+function starting(typed: string, candidates: readonly CompletionCandidate[]): Completion {
   return { candidates: candidates.filter(({ value }) => value.startsWith(typed)), files: false };
 }

@@ -10,29 +10,29 @@ import { shortId } from '../../base/text/format.js';
 import type { Access } from '../../client/access.js';
 import type { OperatorClient, SeenMembers } from '../../client/operator-client.js';
 import type * as extension from '../../wire/gen/mesoctl-api.js';
-import type { Candidate, LiveKind } from './complete.js';
+import type { CompletionCandidate, DynamicCompletionKind } from './complete.js';
 
-const KEPT_MS = 5000;
+const CACHE_TTL_MS = 5000;
 /** Maximum number of matches that FIND returns. */
 const LIMIT = 100;
 
 /** All names of one object, in order of preference. */
-interface Known {
+interface NamedObject {
   readonly names: readonly string[];
   readonly description: string;
 }
 
 /** The cached response for `reference`. `isWhole` is true if it was not truncated. */
-interface Kept {
+interface CacheEntry {
   readonly atUnixMs: number;
   readonly reference: string;
   readonly isWhole: boolean;
-  readonly known: readonly Known[];
+  readonly known: readonly NamedObject[];
   readonly task?: string | undefined;
 }
 
-export interface LiveQuestion {
-  readonly kind: Exclude<LiveKind, 'CONTEXTS'>;
+export interface ClusterNameQuery {
+  readonly kind: Exclude<DynamicCompletionKind, 'CONTEXTS'>;
   /** The name prefix to complete. */
   readonly reference: string;
   /** Comma-separated HOST:PORT addresses. */
@@ -42,40 +42,40 @@ export interface LiveQuestion {
   readonly task?: string | undefined;
 }
 
-export interface LiveSurroundings {
+export interface ClusterNameDeps {
   readonly env: Readonly<Record<string, string | undefined>>;
   nowUnixMs(): number;
   readonly timeoutMs: number;
 }
 
-export async function liveNames(question: LiveQuestion, around: LiveSurroundings): Promise<readonly Candidate[]> {
-  const path = cachePath(question, around.env);
-  const kept = readKept(path, around.nowUnixMs());
-  if (kept !== undefined && answers(kept, question)) return candidatesOf(kept.known, question.reference);
+export async function completeClusterNames(query: ClusterNameQuery, deps: ClusterNameDeps): Promise<readonly CompletionCandidate[]> {
+  const path = cachePath(query, deps.env);
+  const cached = readCache(path, deps.nowUnixMs());
+  if (cached !== undefined && coversQuery(cached, query)) return candidatesOf(cached.known, query.reference);
   try {
-    const { known, isWhole } = await ask(question, around.timeoutMs);
-    const { reference, task } = question;
-    writeKept(path, { atUnixMs: around.nowUnixMs(), reference, isWhole, known, task });
-    return candidatesOf(known, question.reference);
+    const { known, isWhole } = await fetchNames(query, deps.timeoutMs);
+    const { reference, task } = query;
+    writeCache(path, { atUnixMs: deps.nowUnixMs(), reference, isWhole, known, task });
+    return candidatesOf(known, query.reference);
   } catch {
     return [];
   }
 }
 
 /** Whether the cache entry covers the query. A complete response for a shorter prefix does. */
-function answers(kept: Kept, { reference, task }: LiveQuestion): boolean {
-  if (kept.task !== task) return false;
+function coversQuery(cached: CacheEntry, { reference, task }: ClusterNameQuery): boolean {
+  if (cached.task !== task) return false;
   // A cache entry for a sandbox covers only one directory.
-  const isNear = task === undefined || !reference.slice(kept.reference.length).includes('/');
-  return kept.reference === reference || (kept.isWhole && isNear && reference.startsWith(kept.reference));
+  const isNear = task === undefined || !reference.slice(cached.reference.length).includes('/');
+  return cached.reference === reference || (cached.isWhole && isNear && reference.startsWith(cached.reference));
 }
 
 /**
  * Returns the first matching name of each object, without duplicates. Skips names such as `-y` that would be parsed as
  * flags.
  */
-function candidatesOf(known: readonly Known[], reference: string): readonly Candidate[] {
-  const found = new Map<string, Candidate>();
+function candidatesOf(known: readonly NamedObject[], reference: string): readonly CompletionCandidate[] {
+  const found = new Map<string, CompletionCandidate>();
   for (const { names, description } of known) {
     const value = names.find((name) => name.startsWith(reference) && !name.startsWith('-'));
     if (value !== undefined && !found.has(value)) found.set(value, { value, description });
@@ -83,18 +83,18 @@ function candidatesOf(known: readonly Known[], reference: string): readonly Cand
   return [...found.values()];
 }
 
-async function ask(
-  { access, kind, reference, masters, task }: LiveQuestion,
+async function fetchNames(
+  { access, kind, reference, masters, task }: ClusterNameQuery,
   timeoutMs: number,
-): Promise<{ readonly known: readonly Known[]; readonly isWhole: boolean }> {
+): Promise<{ readonly known: readonly NamedObject[]; readonly isWhole: boolean }> {
   const { OperatorClient } = await import('../../client/operator-client.js');
   const client = new OperatorClient({ access, masters });
   // Start the timeout after the import, which can be slow on a busy machine.
   const signal = AbortSignal.timeout(timeoutMs);
   try {
     if (kind === 'SANDBOX_PATHS') {
-      const { pathsIn } = await import('./sandbox-paths.js');
-      const paths = await pathsIn(client, task ?? '', reference, signal);
+      const { completeSandboxPaths } = await import('./sandbox-paths.js');
+      const paths = await completeSandboxPaths(client, task ?? '', reference, signal);
       return { known: paths.map((path) => ({ names: [path], description: '' })), isWhole: true };
     }
     if (kind === 'APPS' || kind === 'JOBS') {
@@ -118,16 +118,16 @@ async function ask(
 }
 
 type Findable = Exclude<
-  LiveQuestion['kind'],
+  ClusterNameQuery['kind'],
   'APPS' | 'JOBS' | 'MACHINES' | 'MASTERS' | 'SANDBOX_PATHS' | 'USERS' | 'TOKENS' | 'NODES'
 >;
 
 /** Returns the users, tokens or nodes of a secured cluster, or undefined for any other `kind`. */
 async function accountNames(
   client: Pick<OperatorClient, 'callExtension'>,
-  kind: LiveQuestion['kind'],
+  kind: ClusterNameQuery['kind'],
   signal: AbortSignal,
-): Promise<readonly Known[] | undefined> {
+): Promise<readonly NamedObject[] | undefined> {
   switch (kind) {
     case 'USERS': {
       const { users = [] } = await client.callExtension({ type: 'LIST_USERS' }, { signal });
@@ -150,7 +150,7 @@ async function accountNames(
 }
 
 /** Extracts the masters' names from the member list, which any master can provide. */
-function mastersOf({ members }: SeenMembers): readonly Known[] {
+function mastersOf({ members }: SeenMembers): readonly NamedObject[] {
   return (members.members ?? []).map(({ name, leader, role, raft_address }) => ({
     names: [name],
     description: joined(leader ? 'leader' : role.toLowerCase(), raft_address),
@@ -159,9 +159,9 @@ function mastersOf({ members }: SeenMembers): readonly Known[] {
 
 /** Extracts the object of the requested `kind`. A match also contains related objects, such as a task's agent. */
 function knownOf(
-  kind: LiveQuestion['kind'],
+  kind: ClusterNameQuery['kind'],
   { task, agent, framework, offer, role }: extension.Response_Match,
-): readonly Known[] {
+): readonly NamedObject[] {
   if (kind === 'TASKS' && task !== undefined) {
     const { task_id, state, name = '' } = task;
     const id = task_id.value;
@@ -176,7 +176,7 @@ function knownOf(
   return kind === 'ROLES' && role !== undefined ? [{ names: [role.name], description: '' }] : [];
 }
 
-function named(id: string, name: string | undefined, detail: string): Known {
+function named(id: string, name: string | undefined, detail: string): NamedObject {
   return { names: [shortId(id), ...(name === undefined ? [] : [name]), id], description: joined(name ?? '', detail) };
 }
 
@@ -185,28 +185,28 @@ function joined(...parts: readonly string[]): string {
 }
 
 /** Returns the cache file for a cluster and kind. It is overwritten by each query, so the cache does not grow. */
-function cachePath({ masters, kind }: LiveQuestion, env: LiveSurroundings['env']): string {
+function cachePath({ masters, kind }: ClusterNameQuery, env: ClusterNameDeps['env']): string {
   const { XDG_CACHE_HOME: given = '' } = env;
   const base = isAbsolute(given) ? given : join(homedir(), '.cache');
   const name = createHash('sha256').update(`${masters}\n${kind}`).digest('hex').slice(0, 16);
   return join(base, 'mesoctl', 'completion', `${name}.json`);
 }
 
-function readKept(path: string, nowUnixMs: number): Kept | undefined {
+function readCache(path: string, nowUnixMs: number): CacheEntry | undefined {
   try {
-    const kept = JSON.parse(readFileSync(path, 'utf8')) as Kept;
-    const ageMs = nowUnixMs - kept.atUnixMs;
-    return ageMs >= 0 && ageMs < KEPT_MS && Array.isArray(kept.known) ? kept : undefined;
+    const cached = JSON.parse(readFileSync(path, 'utf8')) as CacheEntry;
+    const ageMs = nowUnixMs - cached.atUnixMs;
+    return ageMs >= 0 && ageMs < CACHE_TTL_MS && Array.isArray(cached.known) ? cached : undefined;
   } catch {
     return undefined;
   }
 }
 
-function writeKept(path: string, kept: Kept): void {
+function writeCache(path: string, cached: CacheEntry): void {
   try {
     mkdirSync(join(path, '..'), { recursive: true, mode: 0o700 });
     const fresh = `${path}.${process.pid}`;
-    writeFileSync(fresh, JSON.stringify(kept), { mode: 0o600 });
+    writeFileSync(fresh, JSON.stringify(cached), { mode: 0o600 });
     renameSync(fresh, path);
   } catch {
     // Without a writable cache, completion still works but sends a request per key press.

@@ -7,12 +7,12 @@ import { readFileSync } from 'node:fs';
 import { isRejection } from '../../base/rejection.js';
 import { parseDuration } from '../../base/text/duration.js';
 import { formatAddress } from '../../net/address.js';
-import { type Answerable, formatAnswer, formatBashAnswer } from './answer.js';
+import { type CompletionOutput, formatCompletions, formatBashCompletions } from './answer.js';
 import { readBashLine } from './bash-line.js';
-import { type Candidate, type CommandTree, type Completion, complete, type LiveWish } from './complete.js';
+import { type CompletionCandidate, type CommandTree, type Completion, complete, type DynamicCompletionRequest } from './complete.js';
 
 /** Default timeout for cluster queries. MESOCTL_COMPLETION_TIMEOUT overrides it. */
-const ANSWER_MS = 200;
+const DEFAULT_TIMEOUT_MS = 200;
 /** Value of COMP_TYPE when bash lists candidates without inserting one, on the second TAB. */
 const BASH_LISTS = '63';
 const DEFAULT_COLUMNS = 80;
@@ -23,26 +23,26 @@ const DEFAULT_COLUMNS = 80;
  */
 export async function completeMain(argv: readonly string[]): Promise<never> {
   try {
-    process.stdout.write(await answerTo(argv));
+    process.stdout.write(await completionOutput(argv));
   } catch {
     // A completion that is broken must not print into the line that is being typed.
   }
   process.exit(0);
 }
 
-async function answerTo([shell, ...rest]: readonly string[]): Promise<string> {
+async function completionOutput([shell, ...rest]: readonly string[]): Promise<string> {
   if (shell === 'bash') {
     const [compType, columns, breaks = '', typed = ''] = rest;
     const line = readBashLine(typed, breaks);
-    return formatBashAnswer(await answer(line.words.slice(1), line.current), line, {
+    return formatBashCompletions(await findCompletions(line.words.slice(1), line.current), line, {
       isListing: compType === BASH_LISTS,
       columns: Number(columns) || DEFAULT_COLUMNS,
     });
   }
-  return formatAnswer(await answer(rest.slice(0, -1), rest.at(-1) ?? ''));
+  return formatCompletions(await findCompletions(rest.slice(0, -1), rest.at(-1) ?? ''));
 }
 
-async function answer(words: readonly string[], current: string): Promise<Answerable> {
+async function findCompletions(words: readonly string[], current: string): Promise<CompletionOutput> {
   const completion = complete(readTree(), words, current);
   return completion.live === undefined
     ? completion
@@ -51,8 +51,8 @@ async function answer(words: readonly string[], current: string): Promise<Answer
 
 async function liveCandidates(
   { context, master }: Completion,
-  { head, kind, reference, task }: LiveWish,
-): Promise<readonly Candidate[]> {
+  { head, kind, reference, task }: DynamicCompletionRequest,
+): Promise<readonly CompletionCandidate[]> {
   if (kind === 'CONTEXTS') {
     const { loadContexts } = await import('../context/choose-cluster.js');
     const names = [...(await loadContexts(process.env)).entries.keys()];
@@ -60,13 +60,13 @@ async function liveCandidates(
       .filter((name) => name.startsWith(reference))
       .map((name) => ({ value: `${head}${name}`, description: '' }));
   }
-  const { liveNames } = await import('./live-names.js');
-  const { reachCluster } = await import('../context/reach-cluster.js');
-  const { access, masters } = await reachCluster({ context, master }, process.env);
+  const { completeClusterNames } = await import('./live-names.js');
+  const { resolveClusterAccess } = await import('../context/reach-cluster.js');
+  const { access, masters } = await resolveClusterAccess({ context, master }, process.env);
   const limitMs = parseDuration(process.env.MESOCTL_COMPLETION_TIMEOUT ?? '');
-  const names = await liveNames(
+  const names = await completeClusterNames(
     { access, kind, reference, masters: masters.map(formatAddress).join(','), task },
-    { env: process.env, nowUnixMs: Date.now, timeoutMs: isRejection(limitMs) ? ANSWER_MS : limitMs },
+    { env: process.env, nowUnixMs: Date.now, timeoutMs: isRejection(limitMs) ? DEFAULT_TIMEOUT_MS : limitMs },
   );
   return names.map(({ value, description }) => ({ value: `${head}${value}`, description }));
 }

@@ -1,11 +1,11 @@
 /** Completes paths in a task's sandbox. Access errors propagate to the caller. */
-import { openAgent } from '../../client/agent-place.js';
+import { createAgentClient } from '../../client/agent-place.js';
 import type { OperatorClient } from '../../client/operator-client.js';
-import { sandboxOf } from '../../views/facts/task-detail.js';
+import { taskSandboxPath } from '../../views/facts/task-detail.js';
 import { readDirectory } from '../sandbox/sandbox-entry.js';
 
 /** Lists the directory of the `typed` path. Subdirectories end with a slash, so that completion can continue. */
-export async function pathsIn(
+export async function completeSandboxPaths(
   client: Pick<OperatorClient, 'accessToAgent' | 'find'>,
   task: string,
   typed: string,
@@ -13,10 +13,10 @@ export async function pathsIn(
 ): Promise<readonly string[]> {
   const { matches = [], total } = await client.find({ kind: 'TASKS', reference: task, limit: 1 }, { signal });
   const [match] = matches;
-  const path = match === undefined ? undefined : sandboxOf(match);
+  const path = match === undefined ? undefined : taskSandboxPath(match);
   const { agent_id: id, ip, port } = match?.agent ?? {};
   if (total !== 1 || path === undefined || id === undefined || ip === undefined || port === undefined) return [];
-  const agent = openAgent(client, { agentId: id.value, host: ip, port });
+  const agent = createAgentClient(client, { agentId: id.value, host: ip, port });
   try {
     const directory = typed.split('/').slice(0, -1).join('/');
     const entries = (await readDirectory({ agent, path }, directory, signal)) ?? [];

@@ -3,17 +3,17 @@ import { statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { MesoError, messageOf } from '../../base/error.js';
 import { readTextFileSync } from '../../base/system/read-text.js';
-import { sh, shellWord } from '../../base/text/shell-word.js';
+import { sh, shellQuote } from '../../base/text/shell-word.js';
 import { type Access, bearer } from '../../client/access.js';
 import { certificatesIn } from '../../security/certificates/pem.js';
-import { pastedToken } from '../../security/tokens/pasted.js';
-import type { Context } from './contexts.js';
+import { normalizePastedToken } from '../../security/tokens/pasted.js';
+import type { ClusterContext } from './contexts.js';
 
 export interface AccessFiles {
   /** Value of MESOCTL_CA_FILE, which overrides the context. Empty if unset; the same applies to `tokenFile`. */
   readonly caFile: string;
   readonly tokenFile: string;
-  readonly context: Context | undefined;
+  readonly context: ClusterContext | undefined;
   /** Path of the configuration file. Paths in a context are relative to its directory. */
   readonly configFile: string;
   /** CA certificates to use if no CA file is configured. */
@@ -26,7 +26,7 @@ const CA = 'MESOCTL_CA_FILE';
 const TOKEN = 'MESOCTL_TOKEN_FILE';
 
 /** Loads the CA certificates and the token. Throws BAD_INPUT with a suggested fix. */
-export function accessByFiles(files: AccessFiles): Access {
+export function loadAccessFromFiles(files: AccessFiles): Access {
   const { caFile, configFile, context, known, tokenFile } = files;
   const ca = caFile === '' ? context?.ca && resolve(dirname(configFile), context.ca) : caFile;
   const token = tokenPathOf(files);
@@ -36,10 +36,10 @@ export function accessByFiles(files: AccessFiles): Access {
     });
   const login = [context === undefined ? 'mesoctl login HOST:PORT' : sh`mesoctl login -c ${context.name}`];
   const origin = caFile === '' ? `context ${context?.name}, ca` : CA;
-  const authorities = ca === undefined ? known : readAuthorities(ca, origin, login);
+  const authorities = ca === undefined ? known : readCaBundle(ca, origin, login);
   if (token === undefined) return { authorities };
   const named = tokenFile === '' ? `context ${context?.name}, token_file` : TOKEN;
-  return { authorities, authorization: rereading(token, () => bearer(readToken(token, named, login))) };
+  return { authorities, authorization: reloadOnChange(token, () => bearer(readToken(token, named, login))) };
 }
 
 function tokenPathOf({ configFile, context, tokenFile }: AccessFiles): string | undefined {
@@ -50,25 +50,25 @@ function tokenPathOf({ configFile, context, tokenFile }: AccessFiles): string | 
  * Returns a warning if the token file is world-readable. The token is still used, because scripts often create such
  * files.
  */
-export function warningOfToken(files: AccessFiles): string | undefined {
+export function tokenPermissionWarning(files: AccessFiles): string | undefined {
   // On Windows the file mode always appears world-readable.
   if (process.platform === 'win32') return undefined;
   const path = tokenPathOf(files);
   const found = path === undefined ? undefined : statSync(path, { throwIfNoEntry: false });
   if (found === undefined || !found.isFile() || (found.mode & 0o004) === 0) return undefined;
-  return `Everybody on this machine may read the token in ${path}. To end that: chmod 600 ${shellWord(path ?? '')}`;
+  return `Everybody on this machine may read the token in ${path}. To end that: chmod 600 ${shellQuote(path ?? '')}`;
 }
 
 /** Reads PEM certificates. `origin` is the setting that named the file, for BAD_INPUT errors. */
-export function readAuthorities(path: string, origin: string, suggestions: readonly string[] = []): readonly string[] {
+export function readCaBundle(path: string, origin: string, suggestions: readonly string[] = []): readonly string[] {
   const authorities = certificatesIn(readNamed(path, origin, suggestions));
   if (authorities.length > 0) return authorities;
   throw new MesoError('BAD_INPUT', `${origin}: ${path} holds no certificate (PEM)`, { suggestions });
 }
 
 function readToken(path: string, origin: string, suggestions: readonly string[]): string {
-  const token = pastedToken(readNamed(path, origin, suggestions));
-  const problem = problemOfToken(token);
+  const token = normalizePastedToken(readNamed(path, origin, suggestions));
+  const problem = validateAccessToken(token);
   if (problem !== undefined) throw new MesoError('BAD_INPUT', `${origin}: ${path} ${problem}`, { suggestions });
   return token;
 }
@@ -77,7 +77,7 @@ function readToken(path: string, origin: string, suggestions: readonly string[])
  * Returns why `text` is not an access token, or undefined if it is well formed. Never quotes the text, which may be
  * another secret.
  */
-export function problemOfToken(text: string): string | undefined {
+export function validateAccessToken(text: string): string | undefined {
   if (text.startsWith('mcj_')) return 'holds a token that lets machines join, not people';
   return ACCESS_TOKEN.test(text) ? undefined : 'holds no access token (mct_...)';
 }
@@ -95,7 +95,7 @@ function readNamed(path: string, origin: string, suggestions: readonly string[])
 }
 
 /** Caches `read()` until the file is modified, so that a long-running command picks up a new login. */
-function rereading(path: string, read: () => string): () => string {
+function reloadOnChange(path: string, read: () => string): () => string {
   let value = read();
   let version = versionOf(path);
   return () => {

@@ -6,14 +6,14 @@ import { basename, dirname } from 'node:path';
 import { MesoError, messageOf } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { bearer } from '../../client/access.js';
-import { RenewedAccess } from '../../client/renewed-access.js';
+import { AutoRenewingAccess } from '../../client/renewed-access.js';
 import { type Address, formatAddress, parseAddress } from '../../net/address.js';
-import { dialIn } from '../../net/dial.js';
+import { dialUnixSocketIn } from '../../net/dial.js';
 import { isLoopback } from '../../net/ip.js';
 import type { AdminSocket } from './admin-socket.js';
-import { askOver } from './ask-over.js';
+import { sendSocketRequest } from './ask-over.js';
 import type { ChosenCluster } from './choose-cluster.js';
-import type { ReachedCluster } from './reach-cluster.js';
+import type { ResolvedCluster } from './reach-cluster.js';
 
 /** Response of the admin socket. See docs/security.md#the-admin-socket */
 interface AdminTicket {
@@ -25,21 +25,21 @@ interface AdminTicket {
   readonly names: readonly string[];
 }
 
-const PATIENCE_MS = 3_000;
-const NOT_FOR_US: readonly unknown[] = ['EACCES', 'EPERM'];
+const TIMEOUT_MS = 3_000;
+const PERMISSION_ERRORS: readonly unknown[] = ['EACCES', 'EPERM'];
 
 /**
  * Authenticates through the admin socket if `cluster` refers to the local master, and otherwise returns it without
  * credentials. `cluster` was selected by address or by default.
  */
-export async function accessByMaster(cluster: ChosenCluster, socket: AdminSocket): Promise<ReachedCluster> {
-  let first: AdminTicket | undefined = await askFor(socket).catch((error: unknown) => {
+export async function accessViaAdminSocket(cluster: ChosenCluster, socket: AdminSocket): Promise<ResolvedCluster> {
+  let first: AdminTicket | undefined = await requestTicket(socket).catch((error: unknown) => {
     if (socket.isNamed) throw error;
     return undefined;
   });
-  if (first === undefined || !isMeant(cluster, first)) return { ...cluster, access: undefined };
-  const access = new RenewedAccess(first.authorities, async () => {
-    const { expiresAt, ticket } = first ?? (await askFor(socket));
+  if (first === undefined || !targetsLocalMaster(cluster, first)) return { ...cluster, access: undefined };
+  const access = new AutoRenewingAccess(first.authorities, async () => {
+    const { expiresAt, ticket } = first ?? (await requestTicket(socket));
     first = undefined;
     return { authorization: bearer(ticket), expiresAt };
   });
@@ -50,7 +50,7 @@ export async function accessByMaster(cluster: ChosenCluster, socket: AdminSocket
  * Whether the selection refers to the local master. A loopback address with its port matches, whichever address it
  * listens on.
  */
-function isMeant({ masters, source }: ChosenCluster, { master, names }: AdminTicket): boolean {
+function targetsLocalMaster({ masters, source }: ChosenCluster, { master, names }: AdminTicket): boolean {
   if (source === 'default') return true;
   return masters.some(
     (named) =>
@@ -60,20 +60,20 @@ function isMeant({ masters, source }: ChosenCluster, { master, names }: AdminTic
 }
 
 /** Requests a ticket. Throws NOT_ALLOWED if access to the socket is denied, and NO_MASTER for other failures. */
-async function askFor({ path }: AdminSocket): Promise<AdminTicket> {
+async function requestTicket({ path }: AdminSocket): Promise<AdminTicket> {
   try {
-    const { status, text } = await askOver(dialIn(dirname(path), basename(path)), {
+    const { status, text } = await sendSocketRequest(dialUnixSocketIn(dirname(path), basename(path)), {
       method: 'POST',
       path: '/ticket',
       host: 'master',
       address: { host: path, port: 0 },
-      timeoutMs: PATIENCE_MS,
+      timeoutMs: TIMEOUT_MS,
     });
     if (status !== 200) throw new Error(text.trim());
     return parseTicket(text);
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    const isForbidden = NOT_FOR_US.includes(code);
+    const isForbidden = PERMISSION_ERRORS.includes(code);
     const why = isForbidden ? 'only its owner may use it' : messageOf(error);
     throw new MesoError(isForbidden ? 'NOT_ALLOWED' : 'NO_MASTER', `${path}: ${why}`, {
       cause: error,

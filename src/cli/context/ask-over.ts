@@ -8,7 +8,7 @@ import { readBody } from '../../client/http-request.js';
 import type { Address } from '../../net/address.js';
 import { requestOver } from '../../net/dial.js';
 
-export interface Question {
+export interface SocketRequest {
   readonly method: 'GET' | 'POST';
   readonly path: string;
   /** Value of the Host header. */
@@ -21,9 +21,9 @@ export interface Question {
 const MAX_BYTES = 256 * 1024;
 
 /** Returns the response status and body. Rejects with the socket's error or on timeout. */
-export async function askOver(
+export async function sendSocketRequest(
   socket: Duplex,
-  { address, host, method, path, timeoutMs }: Question,
+  { address, host, method, path, timeoutMs }: SocketRequest,
 ): Promise<{ readonly status: number; readonly text: string }> {
   const signal = AbortSignal.timeout(timeoutMs);
   try {

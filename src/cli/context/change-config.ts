@@ -23,12 +23,12 @@ export async function changeConfig<T>(path: string, change: (document: Document)
     });
     return result;
   } catch (error) {
-    throw writeError(path, error);
+    throw configWriteError(path, error);
   }
 }
 
 /** Converts a failed write to any file in the configuration directory into a `MesoError`. */
-export function writeError(path: string, error: unknown): MesoError {
+export function configWriteError(path: string, error: unknown): MesoError {
   if (error instanceof MesoError) return error;
   const { code = '' } = error as NodeJS.ErrnoException;
   const isForbidden = /^(EACCES|EPERM|EROFS)$/.test(code);

@@ -6,10 +6,10 @@ import { type Address, formatAddress } from '../../net/address.js';
 import type { Console } from '../console.js';
 import { type Document, isMap, isScalar, YAMLMap } from '../yaml.js';
 import { changeConfig } from './change-config.js';
-import { badConfig, configPath, mastersFrom, noContext } from './choose-cluster.js';
-import { type Context, type Contexts, checkContextName, parseContext, readContexts } from './contexts.js';
+import { invalidConfigError, configPath, resolveMasterAddresses, contextNotFoundError } from './choose-cluster.js';
+import { type ClusterContext, type ContextsConfig, checkContextName, parseContext, readContexts } from './contexts.js';
 
-export interface AddOptions {
+export interface AddContextOptions {
   readonly name: string;
   /** Addresses in `--master` syntax. Undefined keeps the existing masters. */
   readonly masters: string | undefined;
@@ -24,16 +24,16 @@ export interface AddOptions {
   readonly color: string | undefined;
 }
 
-export async function addContext(options: AddOptions, env: NodeJS.ProcessEnv, console: Console): Promise<void> {
+export async function addContext(options: AddContextOptions, env: NodeJS.ProcessEnv, console: Console): Promise<void> {
   const { force, name, use } = options;
   const wrong = checkContextName(name);
   if (wrong !== undefined) throw new MesoError('BAD_INPUT', wrong.message);
-  const masters = options.masters === undefined ? undefined : mastersFrom(options.masters, {}).map(formatAddress);
+  const masters = options.masters === undefined ? undefined : resolveMasterAddresses(options.masters, {}).map(formatAddress);
   const path = configPath(env);
   const { context, isNew } = await changeConfig(path, (document) => {
     const { entries } = contextsOf(document, path);
     const isNew = !entries.has(name);
-    if (!isNew && !force) throw thereAlready(name, entries.get(name));
+    if (!isNew && !force) throw contextExistsError(name, entries.get(name));
     if (isNew && masters === undefined)
       throw new MesoError('BAD_INPUT', `--master is missing: where is ${name}?`, {
         suggestions: [sh`mesoctl context add ${name} --master m1:5050,m2:5050`],
@@ -48,7 +48,7 @@ export async function addContext(options: AddOptions, env: NodeJS.ProcessEnv, co
   });
   await console.print(`${isNew ? 'Added' : 'Changed'} ${name}: ${mastersText(context)}${use ? ', now in use' : ''}\n`);
   if (!use) console.hint(`Try: ${sh`mesoctl context use ${name}`}    or, once: ${sh`mesoctl -c ${name} task list`}`);
-  if (use) warnOfEnvironment(env, console);
+  if (use) warnIfEnvOverrides(env, console);
 }
 
 export interface LoginChange {
@@ -81,7 +81,7 @@ export async function switchContext(name: string | undefined, env: NodeJS.Proces
       document.delete('current');
       return undefined;
     }
-    if (!entries.has(name)) throw noContext(name, [...entries.keys()]);
+    if (!entries.has(name)) throw contextNotFoundError(name, [...entries.keys()]);
     document.set('current', name);
     return checked(parseContext(name, entries.get(name)), path);
   });
@@ -90,14 +90,14 @@ export async function switchContext(name: string | undefined, env: NodeJS.Proces
       ? 'No context is in use: commands are about the master of this machine\n'
       : `Commands are about ${context.name} now: ${mastersText(context)}\n`,
   );
-  warnOfEnvironment(env, console);
+  warnIfEnvOverrides(env, console);
 }
 
 export async function removeContext(name: string, env: NodeJS.ProcessEnv, console: Console): Promise<void> {
   const path = configPath(env);
   const { context, wasCurrent } = await changeConfig(path, (document) => {
     const { current, entries } = contextsOf(document, path);
-    if (!entries.has(name)) throw noContext(name, [...entries.keys()]);
+    if (!entries.has(name)) throw contextNotFoundError(name, [...entries.keys()]);
     const map = document.get('contexts');
     if (isMap(map)) map.items = map.items.filter(({ key }) => nameOf(key) !== name);
     if (current === name) document.delete('current');
@@ -109,22 +109,22 @@ export async function removeContext(name: string, env: NodeJS.ProcessEnv, consol
   if (wasCurrent) console.say('It was in use: commands are about the master of this machine now.');
 }
 
-export function mastersText({ masters }: Pick<Context, 'masters'>): string {
+export function mastersText({ masters }: Pick<ClusterContext, 'masters'>): string {
   return masters.map(formatAddress).join(',');
 }
 
 /** Warns if an environment variable overrides the current context. */
-export function warnOfEnvironment(env: NodeJS.ProcessEnv, console: Pick<Console, 'say'>): void {
+export function warnIfEnvOverrides(env: NodeJS.ProcessEnv, console: Pick<Console, 'say'>): void {
   for (const name of ['MESOCTL_MASTER', 'MESOCTL_CONTEXT'])
     if ((env[name] ?? '') !== '') console.say(`${name}=${env[name]} is set here and wins. To end that: unset ${name}`);
 }
 
-function contextsOf(document: Document, path: string): Contexts {
+function contextsOf(document: Document, path: string): ContextsConfig {
   return checked(readContexts(document.toJS({ mapAsMap: true })), path);
 }
 
 function checked<T>(value: T | Rejection, path: string): T {
-  if (isRejection(value)) throw badConfig(path, value.message);
+  if (isRejection(value)) throw invalidConfigError(path, value.message);
   return value;
 }
 
@@ -155,7 +155,7 @@ function nameOf(key: unknown): string {
   return String(isScalar(key) ? key.value : key);
 }
 
-function thereAlready(name: string, value: unknown): MesoError {
+function contextExistsError(name: string, value: unknown): MesoError {
   const context = parseContext(name, value);
   const where = isRejection(context) ? '' : `: ${mastersText(context)}`;
   return new MesoError('REFUSED', `there is a context ${name} already${where}`, {

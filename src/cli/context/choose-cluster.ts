@@ -12,10 +12,10 @@ import { findNearest } from '../../base/text/nearest.js';
 import { sh } from '../../base/text/shell-word.js';
 import { unquoted } from '../../base/text/unquoted.js';
 import { type Address, DEFAULT_MASTERS, parseAddresses } from '../../net/address.js';
-import type { Context, Contexts } from './contexts.js';
+import type { ClusterContext, ContextsConfig } from './contexts.js';
 
 /** Security directory of a secured master in root's default work directory. */
-const SECRETS_OF_ROOT = '/var/lib/mesoctl/master/security';
+const ROOT_SECURITY_DIR = '/var/lib/mesoctl/master/security';
 
 export interface ClusterFlags {
   readonly master?: string | undefined;
@@ -29,7 +29,7 @@ export interface ChosenCluster {
   readonly masters: readonly Address[];
   readonly source: ClusterSource;
   /** Undefined if the cluster was selected by address or by default. */
-  readonly context: Context | undefined;
+  readonly context: ClusterContext | undefined;
 }
 
 /** Throws BAD_INPUT for invalid or conflicting selectors, and NOT_FOUND for an unknown context. */
@@ -37,7 +37,7 @@ export async function chooseCluster(flags: ClusterFlags, env: NodeJS.ProcessEnv)
   const { context, master } = flags;
   if (master !== undefined && context !== undefined)
     throw new MesoError('BAD_INPUT', '--master and --context both name a cluster', { suggestions: ['one of the two'] });
-  if (master !== undefined) return { masters: mastersFrom(master, env), source: '--master', context: undefined };
+  if (master !== undefined) return { masters: resolveMasterAddresses(master, env), source: '--master', context: undefined };
   if (context !== undefined) return inContext(context, '--context', env);
   const { MESOCTL_CONTEXT = '', MESOCTL_MASTER = '' } = env;
   if (MESOCTL_MASTER !== '' && MESOCTL_CONTEXT !== '')
@@ -46,17 +46,17 @@ export async function chooseCluster(flags: ClusterFlags, env: NodeJS.ProcessEnv)
       suggestions: ['unset MESOCTL_MASTER', '--context NAME'],
     });
   if (MESOCTL_MASTER !== '')
-    return { masters: mastersFrom(undefined, env), source: 'MESOCTL_MASTER', context: undefined };
+    return { masters: resolveMasterAddresses(undefined, env), source: 'MESOCTL_MASTER', context: undefined };
   if (MESOCTL_CONTEXT !== '') return inContext(MESOCTL_CONTEXT, 'MESOCTL_CONTEXT', env);
   const contexts = await loadContexts(env);
   if (contexts.current !== undefined) return inContext(contexts.current, 'current', env, contexts);
-  return { masters: mastersFrom(undefined, env), source: 'default', context: undefined };
+  return { masters: resolveMasterAddresses(undefined, env), source: 'default', context: undefined };
 }
 
 /**
  * Parses master addresses from the flag, falling back to MESOCTL_MASTER and then the local master. Throws BAD_INPUT.
  */
-export function mastersFrom(flag: string | undefined, env: NodeJS.ProcessEnv): readonly Address[] {
+export function resolveMasterAddresses(flag: string | undefined, env: NodeJS.ProcessEnv): readonly Address[] {
   const fromEnvironment = env.MESOCTL_MASTER === '' ? undefined : env.MESOCTL_MASTER;
   const addresses = parseAddresses(unquoted((flag ?? fromEnvironment ?? DEFAULT_MASTERS).trim()));
   if (!isRejection(addresses)) return addresses;
@@ -73,18 +73,18 @@ export function configPath(env: NodeJS.ProcessEnv): string {
 }
 
 /** Throws BAD_INPUT for a file that cannot be read. */
-export async function loadContexts(env: NodeJS.ProcessEnv): Promise<Contexts> {
+export async function loadContexts(env: NodeJS.ProcessEnv): Promise<ContextsConfig> {
   const path = configPath(env);
-  if (!isThere(path)) return { current: undefined, entries: new Map() };
+  if (!mayExist(path)) return { current: undefined, entries: new Map() };
   const { readConfig } = await import('./read-config.js');
   const { readContexts } = await import('./contexts.js');
   const contexts = readContexts(readConfig(path)?.toJS({ mapAsMap: true }));
-  if (isRejection(contexts)) throw badConfig(path, contexts.message);
+  if (isRejection(contexts)) throw invalidConfigError(path, contexts.message);
   return contexts;
 }
 
 /** Whether the file may exist. Returns true on access errors, so that the following read reports them. */
-function isThere(path: string): boolean {
+function mayExist(path: string): boolean {
   try {
     return statSync(path, { throwIfNoEntry: false }) !== undefined;
   } catch {
@@ -97,17 +97,17 @@ async function inContext(
   name: string,
   source: ClusterSource,
   env: NodeJS.ProcessEnv,
-  known?: Contexts,
+  known?: ContextsConfig,
 ): Promise<ChosenCluster> {
   const { entries } = known ?? (await loadContexts(env));
-  if (!entries.has(name)) throw noContext(name, [...entries.keys()]);
+  if (!entries.has(name)) throw contextNotFoundError(name, [...entries.keys()]);
   const { parseContext } = await import('./contexts.js');
   const context = parseContext(name, entries.get(name));
-  if (isRejection(context)) throw badConfig(configPath(env), context.message);
+  if (isRejection(context)) throw invalidConfigError(configPath(env), context.message);
   return { masters: context.masters, source, context };
 }
 
-export function noContext(name: string, known: readonly string[]): MesoError {
+export function contextNotFoundError(name: string, known: readonly string[]): MesoError {
   const nearest = findNearest(name, known);
   const guess = nearest === undefined ? '' : ` Did you mean ${nearest}?`;
   return new MesoError('NOT_FOUND', `no context "${name}".${guess}`, {
@@ -117,21 +117,21 @@ export function noContext(name: string, known: readonly string[]): MesoError {
 }
 
 /** Error codes that mean the user must log in. */
-export const STRANGER: ReadonlySet<string> = new Set(['NOT_AUTHENTICATED', 'AUTH_EXPIRED', 'TLS_REQUIRED']);
+export const LOGIN_REQUIRED_CODES: ReadonlySet<string> = new Set(['NOT_AUTHENTICATED', 'AUTH_EXPIRED', 'TLS_REQUIRED']);
 
 /**
  * Adds the context name and a suggested fix to connection and authentication errors, since the wrong context may be
  * selected.
  */
-export function withContext(error: unknown, { context, source }: ChosenCluster): unknown {
+export function addContextToError(error: unknown, { context, source }: ChosenCluster): unknown {
   if (!(error instanceof MesoError)) return error;
-  if (source === 'default' && (error.code === 'NO_MASTER' || STRANGER.has(error.code)) && isGuardedHere())
+  if (source === 'default' && (error.code === 'NO_MASTER' || LOGIN_REQUIRED_CODES.has(error.code)) && localMasterRequiresLogin())
     return new MesoError('NOT_AUTHENTICATED', 'the master of this machine wants to know who you are', {
       cause: error,
       details: error.details,
       suggestions: ['the same with sudo', 'mesoctl login HOST:PORT'],
     });
-  if (context !== undefined && STRANGER.has(error.code))
+  if (context !== undefined && LOGIN_REQUIRED_CODES.has(error.code))
     return new MesoError(error.code, `${context.name}: ${error.message}`, {
       cause: error,
       details: { ...error.details, context: context.name },
@@ -146,10 +146,10 @@ export function withContext(error: unknown, { context, source }: ChosenCluster):
 }
 
 /** Whether root has a secured master on this machine, to which the current non-root user must log in. */
-function isGuardedHere(): boolean {
-  return process.geteuid?.() !== 0 && existsSync(SECRETS_OF_ROOT);
+function localMasterRequiresLogin(): boolean {
+  return process.geteuid?.() !== 0 && existsSync(ROOT_SECURITY_DIR);
 }
 
-export function badConfig(path: string, why: string): MesoError {
+export function invalidConfigError(path: string, why: string): MesoError {
   return new MesoError('BAD_INPUT', `${path}: ${why}`, { details: { file: path } });
 }

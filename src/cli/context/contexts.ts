@@ -7,7 +7,7 @@ import { findNearest } from '../../base/text/nearest.js';
 import { type Address, parseAddresses } from '../../net/address.js';
 import { BAR_COLORS, type BarColor } from '../../views/tui/ui.js';
 
-export interface Context {
+export interface ClusterContext {
   readonly name: string;
   readonly masters: readonly Address[];
   /** Path of the CA bundle, relative to the configuration file. Undefined for an unsecured cluster. */
@@ -23,7 +23,7 @@ export interface Context {
 }
 
 /** The context settings of the configuration file. */
-export interface Contexts {
+export interface ContextsConfig {
   /** Name of the default context. */
   readonly current: string | undefined;
   /** Unvalidated context definitions by name. */
@@ -43,7 +43,7 @@ export function checkContextName(name: string): Rejection | undefined {
  * Extracts the contexts from parsed YAML whose mappings are `Map`s. `content` is undefined or null for a missing or
  * empty file.
  */
-export function readContexts(content: unknown): Contexts | Rejection {
+export function readContexts(content: unknown): ContextsConfig | Rejection {
   if (content === undefined || content === null) return { current: undefined, entries: new Map() };
   if (!(content instanceof Map)) return reject('invalid', 'it holds no "contexts:"');
   const wrong = misspelt(content, TOP_FIELDS);
@@ -56,7 +56,7 @@ export function readContexts(content: unknown): Contexts | Rejection {
   return { current, entries: new Map([...contexts].map(([name, value]) => [String(name), value])) };
 }
 
-export function parseContext(name: string, value: unknown): Context | Rejection {
+export function parseContext(name: string, value: unknown): ClusterContext | Rejection {
   if (!(value instanceof Map)) return reject('invalid', `context ${name} has no "masters: [HOST:PORT]"`);
   const wrong = misspelt(value, FIELDS);
   if (wrong !== undefined) return reject('invalid', `context ${name}: ${wrong.message}`);

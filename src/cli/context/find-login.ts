@@ -2,11 +2,11 @@
 import { isRejection } from '../../base/rejection.js';
 import { type Address, formatAddress } from '../../net/address.js';
 import { loadContexts } from './choose-cluster.js';
-import { type Context, parseContext } from './contexts.js';
+import { type ClusterContext, parseContext } from './contexts.js';
 import { allMastersOf } from './stored-masters.js';
 
 /** Returns the current context if it matches, and otherwise the first match in the file. */
-export async function findLogin(masters: readonly Address[], env: NodeJS.ProcessEnv): Promise<Context | undefined> {
+export async function findLogin(masters: readonly Address[], env: NodeJS.ProcessEnv): Promise<ClusterContext | undefined> {
   const { current, entries } = await loadContexts(env);
   const wanted = new Set(masters.map(formatAddress));
   const found = [...entries].flatMap(([name, value]) => {

@@ -3,17 +3,17 @@
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
 import { type ClusterFlags, chooseCluster } from './choose-cluster.js';
-import type { Context } from './contexts.js';
+import type { ClusterContext } from './contexts.js';
 
 /** Declares that a command modifies the cluster: always, or unless the named flag makes it read-only. */
-export type Changes = true | `unless --${string}`;
+export type MutatesCluster = true | `unless --${string}`;
 
 /**
  * Throws REFUSED for a read-only context, before any prompt or request. Cluster selection errors are left to the
  * command, which may have a more important error to report.
  */
 export async function refuseReadonly(
-  changes: Changes,
+  changes: MutatesCluster,
   flags: ClusterFlags & Readonly<Record<string, unknown>>,
   env: NodeJS.ProcessEnv,
 ): Promise<void> {
@@ -27,6 +27,6 @@ export async function refuseReadonly(
   });
 }
 
-export function readonlyText({ name }: Context): string {
+export function readonlyText({ name }: ClusterContext): string {
   return `the context ${name} is read-only: nothing is changed there`;
 }

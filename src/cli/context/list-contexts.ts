@@ -2,21 +2,21 @@
 import { isRejection } from '../../base/rejection.js';
 import { formatAddress } from '../../net/address.js';
 import type { Console } from '../console.js';
-import { formatDocument, type OutputForm } from '../output-form.js';
+import { formatDocument, type OutputFormat } from '../output-form.js';
 import { formatTable } from '../table.js';
-import { mastersText, warnOfEnvironment } from './change-contexts.js';
+import { mastersText, warnIfEnvOverrides } from './change-contexts.js';
 import { loadContexts } from './choose-cluster.js';
-import { type Context, parseContext } from './contexts.js';
+import { type ClusterContext, parseContext } from './contexts.js';
 
 interface Row {
   readonly name: string;
   readonly isCurrent: boolean;
   /** Undefined if the context is invalid. */
-  readonly context: Context | undefined;
+  readonly context: ClusterContext | undefined;
   readonly problem: string | undefined;
 }
 
-export async function listContexts(form: OutputForm, env: NodeJS.ProcessEnv, console: Console): Promise<void> {
+export async function listContexts(form: OutputFormat, env: NodeJS.ProcessEnv, console: Console): Promise<void> {
   const { current, entries } = await loadContexts(env);
   const rows = [...entries].map(([name, value]): Row => {
     const context = parseContext(name, value);
@@ -29,7 +29,7 @@ export async function listContexts(form: OutputForm, env: NodeJS.ProcessEnv, con
   if (rows.length === 0) console.say('No contexts. Try: mesoctl context add lab --master m1:5050,m2:5050');
   else if (form === 'name') await console.print(rows.map(({ name }) => `${name}\n`).join(''));
   else await console.print(`${tableOf(rows).join('\n')}\n`);
-  warnOfEnvironment(env, console);
+  warnIfEnvOverrides(env, console);
 }
 
 function tableOf(rows: readonly Row[]): readonly string[] {

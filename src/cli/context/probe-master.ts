@@ -3,10 +3,10 @@ import type { Agent } from 'node:http';
 import { messageOf } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { systemClock } from '../../base/system/clock.js';
-import { type Access, type AccessTo, accessTo } from '../../client/access.js';
+import { type Access, type NodeAccess, accessForRole } from '../../client/access.js';
 import { ConnectionFailure, type HttpResponse, readBody, sendRequest } from '../../client/http-request.js';
 import { type Address, parseLocation } from '../../net/address.js';
-import { keptConnections } from '../../net/dial.js';
+import { createConnectionPool } from '../../net/dial.js';
 
 export interface MasterProbe {
   readonly address: Address;
@@ -21,28 +21,28 @@ export interface MasterProbe {
   readonly reason?: string | undefined;
 }
 
-const PATIENCE_MS = 3_000;
+const TIMEOUT_MS = 3_000;
 const MAX_BYTES = 1 << 20;
 /** An endpoint with a small response that every master has and only the leader serves. */
 const LEADERS_PATH = '/weights';
 
 export async function probeMaster(address: Address, known?: Access): Promise<MasterProbe> {
-  const access = accessTo('master', known);
-  const agent = keptConnections(1, access?.trust);
+  const access = accessForRole('master', known);
+  const agent = createConnectionPool(1, access?.trust);
   try {
-    const about = await ask(address, '/version', { access, agent });
+    const about = await httpGet(address, '/version', { access, agent });
     const { version, mesoctl_version } = readJson(about.body);
-    if (about.status !== 200 || typeof version !== 'string') return refuses(address, about);
+    if (about.status !== 200 || typeof version !== 'string') return refusedProbe(address, about);
     const known = {
       address,
       version: typeof mesoctl_version === 'string' ? mesoctl_version : `Mesos ${version}`,
       clockSkewS: skewOf(about),
     };
-    const led = await ask(address, LEADERS_PATH, { access, agent });
+    const led = await httpGet(address, LEADERS_PATH, { access, agent });
     const roundTripMs = led.elapsedMs;
     if (led.status === 200) return { ...known, roundTripMs, state: 'LEADER', leader: address };
     if (led.status === 503) return { ...known, roundTripMs, state: 'NO_LEADER' };
-    if (led.status !== 307) return { ...known, roundTripMs, ...refuses(address, led) };
+    if (led.status !== 307) return { ...known, roundTripMs, ...refusedProbe(address, led) };
     const leader = parseLocation(led.headers.location ?? '');
     return { ...known, roundTripMs, state: 'FOLLOWER', leader: isRejection(leader) ? undefined : leader };
   } catch (error) {
@@ -53,7 +53,7 @@ export async function probeMaster(address: Address, known?: Access): Promise<Mas
   }
 }
 
-interface Answer {
+interface ProbeResponse {
   readonly status: number;
   readonly headers: HttpResponse['headers'];
   readonly body: string;
@@ -61,11 +61,11 @@ interface Answer {
   readonly elapsedMs: number;
 }
 
-async function ask(
+async function httpGet(
   address: Address,
   path: string,
-  { access, agent }: { readonly access: AccessTo | undefined; readonly agent: Agent },
-): Promise<Answer> {
+  { access, agent }: { readonly access: NodeAccess | undefined; readonly agent: Agent },
+): Promise<ProbeResponse> {
   const { monotonicMs, unixMs } = systemClock.now();
   const headers = { Accept: 'application/json' };
   const response = await sendRequest({
@@ -73,12 +73,12 @@ async function ask(
     address,
     path,
     headers,
-    connectTimeoutMs: PATIENCE_MS,
-    responseTimeoutMs: PATIENCE_MS,
+    connectTimeoutMs: TIMEOUT_MS,
+    responseTimeoutMs: TIMEOUT_MS,
     agent,
   });
   const elapsedMs = systemClock.now().monotonicMs - monotonicMs;
-  const body = await readBody(response, { maxBytes: MAX_BYTES, timeoutMs: PATIENCE_MS });
+  const body = await readBody(response, { maxBytes: MAX_BYTES, timeoutMs: TIMEOUT_MS });
   const { headers: received, status } = response;
   return { status, headers: received, body: body.toString('utf8'), startedUnixMs: unixMs, elapsedMs };
 }
@@ -92,13 +92,13 @@ function readJson(text: string): Readonly<Record<string, unknown>> {
   }
 }
 
-function refuses(address: Address, { body, status }: Answer): MasterProbe {
-  const [said = ''] = body.trim().split('\n');
-  const isPage = said.startsWith('<') || said === '';
+function refusedProbe(address: Address, { body, status }: ProbeResponse): MasterProbe {
+  const [firstLine = ''] = body.trim().split('\n');
+  const isPage = firstLine.startsWith('<') || firstLine === '';
   return {
     address,
     state: 'REFUSES',
-    reason: status === 404 || isPage ? `no master (HTTP ${status})` : said.slice(0, 200),
+    reason: status === 404 || isPage ? `no master (HTTP ${status})` : firstLine.slice(0, 200),
   };
 }
 
@@ -106,7 +106,7 @@ function refuses(address: Address, { body, status }: Answer): MasterProbe {
  * Estimates clock skew in seconds from the Date header. The header is truncated to seconds, so half a second is added
  * and a skew below two seconds is reported as 0.
  */
-function skewOf({ elapsedMs, headers, startedUnixMs }: Answer): number | undefined {
+function skewOf({ elapsedMs, headers, startedUnixMs }: ProbeResponse): number | undefined {
   const theirsMs = Date.parse(headers.date ?? '');
   if (Number.isNaN(theirsMs)) return undefined;
   const skewS = (theirsMs + 500 - (startedUnixMs + elapsedMs / 2)) / 1000;

@@ -11,9 +11,9 @@ import type { Access } from '../../client/access.js';
 import type { Address } from '../../net/address.js';
 import { findAdminSocket } from './admin-socket.js';
 import { type ChosenCluster, type ClusterFlags, chooseCluster, configPath } from './choose-cluster.js';
-import type { Context } from './contexts.js';
+import type { ClusterContext } from './contexts.js';
 
-export interface ReachedCluster extends ChosenCluster {
+export interface ResolvedCluster extends ChosenCluster {
   /** Trusted CAs and credentials. Undefined if the cluster is assumed to be unsecured. */
   readonly access: Access | undefined;
   /** A warning that the caller prints once. */
@@ -24,7 +24,7 @@ export interface ReachedCluster extends ChosenCluster {
  * Selects the cluster and loads its credentials. Throws the errors of `chooseCluster`, and BAD_INPUT for unusable
  * files.
  */
-export async function reachCluster(flags: ClusterFlags, env: NodeJS.ProcessEnv): Promise<ReachedCluster> {
+export async function resolveClusterAccess(flags: ClusterFlags, env: NodeJS.ProcessEnv): Promise<ResolvedCluster> {
   const cluster = await withLearnedMasters(await chooseCluster(flags, env), env);
   const { MESOCTL_ADMIN_SOCKET: socket = '', MESOCTL_CA_FILE: caFile = '', MESOCTL_TOKEN_FILE: tokenFile = '' } = env;
   const hasFiles = caFile !== '' || tokenFile !== '';
@@ -34,16 +34,16 @@ export async function reachCluster(flags: ClusterFlags, env: NodeJS.ProcessEnv):
   const context = cluster.context ?? (await loggedInAt(cluster.masters, env));
   if (!hasFiles && context?.ca === undefined)
     return cluster.context === undefined ? bySocket(cluster, env) : open(cluster);
-  const { accessByFiles, warningOfToken } = await import('./access-files.js');
+  const { loadAccessFromFiles, tokenPermissionWarning } = await import('./access-files.js');
   const files = { caFile, tokenFile, context, configFile: configPath(env) };
   if (caFile === '' && context?.ca === undefined) {
     // There is a token but no CA file, so get the CA from the local master's admin socket.
     const own = await bySocket(cluster, env);
-    const access = accessByFiles({ ...files, known: own.access?.authorities });
-    return { ...own, access, warning: warningOfToken(files) };
+    const access = loadAccessFromFiles({ ...files, known: own.access?.authorities });
+    return { ...own, access, warning: tokenPermissionWarning(files) };
   }
-  const access = accessByFiles(files);
-  if (access.authorization !== undefined) return { ...cluster, access, warning: warningOfToken(files) };
+  const access = loadAccessFromFiles(files);
+  if (access.authorization !== undefined) return { ...cluster, access, warning: tokenPermissionWarning(files) };
   // There is no token, but the owner of a local master can use its admin socket instead.
   const byMaster = await bySocket(cluster, env);
   return byMaster.access === undefined ? { ...cluster, access } : byMaster;
@@ -54,7 +54,7 @@ export async function reachCluster(flags: ClusterFlags, env: NodeJS.ProcessEnv):
  * presented. Never rejects.
  */
 export async function refreshContext(
-  cluster: ReachedCluster,
+  cluster: ResolvedCluster,
   master: Address | undefined,
   env: NodeJS.ProcessEnv,
 ): Promise<void> {
@@ -65,12 +65,12 @@ export async function refreshContext(
     await learnMastersIfDue(context, { access, master }, env);
   }
   if (context?.ca === undefined || access?.authorities === undefined) return;
-  const { renewAuthorities } = await import('./renew-authorities.js');
-  await renewAuthorities(cluster, master, env);
+  const { refreshSavedCas } = await import('./renew-authorities.js');
+  await refreshSavedCas(cluster, master, env);
 }
 
 /** After `logout`, a request with the deleted token would be logged as a failed login. */
-function hasJustLoggedOut({ tokenFile }: Context, env: NodeJS.ProcessEnv): boolean {
+function hasJustLoggedOut({ tokenFile }: ClusterContext, env: NodeJS.ProcessEnv): boolean {
   return tokenFile !== undefined && !existsSync(resolve(dirname(configPath(env)), tokenFile));
 }
 
@@ -80,30 +80,30 @@ async function withLearnedMasters(cluster: ChosenCluster, env: NodeJS.ProcessEnv
   return { ...cluster, masters: allMastersOf(cluster.context, env) };
 }
 
-function open(cluster: ChosenCluster): ReachedCluster {
+function open(cluster: ChosenCluster): ResolvedCluster {
   return { ...cluster, access: undefined };
 }
 
-async function bySocket(cluster: ChosenCluster, env: NodeJS.ProcessEnv): Promise<ReachedCluster> {
+async function bySocket(cluster: ChosenCluster, env: NodeJS.ProcessEnv): Promise<ResolvedCluster> {
   const socket = findAdminSocket(env);
   if (socket === undefined) return open(cluster);
-  const { accessByMaster } = await import('./admin-access.js');
-  return accessByMaster(cluster, socket);
+  const { accessViaAdminSocket } = await import('./admin-access.js');
+  return accessViaAdminSocket(cluster, socket);
 }
 
 /** Keys of a context that only secured clusters have. */
-const OF_SECURED = /(^|[\s{,'"])(ca|token_file)['"]?\s*:/m;
+const SECURITY_KEYS = /(^|[\s{,'"])(ca|token_file)['"]?\s*:/m;
 
 /**
  * Finds a saved login for masters that were selected by address, preferring the current context. Configuration errors
  * are ignored, because the command did not select a context.
  */
-async function loggedInAt(masters: readonly Address[], env: NodeJS.ProcessEnv): Promise<Context | undefined> {
+async function loggedInAt(masters: readonly Address[], env: NodeJS.ProcessEnv): Promise<ClusterContext | undefined> {
   const path = configPath(env);
   if (!existsSync(path)) return undefined;
   try {
     const { readTextFileSync } = await import('../../base/system/read-text.js');
-    if (!OF_SECURED.test(readTextFileSync(path))) return undefined;
+    if (!SECURITY_KEYS.test(readTextFileSync(path))) return undefined;
     const { findLogin } = await import('./find-login.js');
     return await findLogin(masters, env);
   } catch {

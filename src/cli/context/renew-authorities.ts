@@ -5,22 +5,22 @@
 import { stat, utimes } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { writeDurably } from '../../base/system/durable-file.js';
-import { accessTo } from '../../client/access.js';
+import { accessForRole } from '../../client/access.js';
 import { readBody, sendRequest } from '../../client/http-request.js';
 import type { Address } from '../../net/address.js';
-import { isOutdated } from '../../net/trust.js';
+import { isCaListOutdated } from '../../net/trust.js';
 import { certificatesIn } from '../../security/certificates/pem.js';
 import { configPath } from './choose-cluster.js';
-import type { ReachedCluster } from './reach-cluster.js';
+import type { ResolvedCluster } from './reach-cluster.js';
 
 const PATH = '/api/mesoctl/v1/ca';
-const LOOK_EVERY_MS = 24 * 3_600_000;
-const PATIENCE_MS = 1_000;
+const REFRESH_INTERVAL_MS = 24 * 3_600_000;
+const TIMEOUT_MS = 1_000;
 const MAX_BYTES = 256 * 1024;
 
 /** Refreshes the saved CAs after a command has finished. Never rejects: the next command retries. */
-export async function renewAuthorities(
-  { access, context }: ReachedCluster,
+export async function refreshSavedCas(
+  { access, context }: ResolvedCluster,
   master: Address | undefined,
   env: NodeJS.ProcessEnv,
 ): Promise<void> {
@@ -32,8 +32,8 @@ export async function renewAuthorities(
     const known = access?.authorities ?? [];
     // Windows has no uids.
     const isOurs = uid === (process.getuid?.() ?? uid);
-    if (!isOurs || (!isOutdated(known) && Date.now() - mtimeMs < LOOK_EVERY_MS)) return;
-    const authorities = await askKnownMaster(master, known);
+    if (!isOurs || (!isCaListOutdated(known) && Date.now() - mtimeMs < REFRESH_INTERVAL_MS)) return;
+    const authorities = await fetchVerifiedCas(master, known);
     if (authorities.length > 0 && authorities.join('') !== known.join(''))
       await writeDurably(path, authorities.join(''));
     else await utimes(path, new Date(), new Date());
@@ -43,15 +43,15 @@ export async function renewAuthorities(
 }
 
 /** Fetches all CA certificates of a cluster. Rejects if `authorities` do not verify the master. */
-export async function askKnownMaster(address: Address, authorities: readonly string[]): Promise<readonly string[]> {
+export async function fetchVerifiedCas(address: Address, authorities: readonly string[]): Promise<readonly string[]> {
   const response = await sendRequest({
-    access: accessTo('master', { authorities }),
+    access: accessForRole('master', { authorities }),
     address,
     path: PATH,
     headers: {},
-    connectTimeoutMs: PATIENCE_MS,
-    responseTimeoutMs: PATIENCE_MS,
+    connectTimeoutMs: TIMEOUT_MS,
+    responseTimeoutMs: TIMEOUT_MS,
   });
-  const body = await readBody(response, { maxBytes: MAX_BYTES, timeoutMs: PATIENCE_MS });
+  const body = await readBody(response, { maxBytes: MAX_BYTES, timeoutMs: TIMEOUT_MS });
   return response.status === 200 ? certificatesIn(body.toString('latin1')) : [];
 }

@@ -14,7 +14,7 @@ import { MesoError } from '../../base/error.js';
 import { syncDirectory } from '../../base/system/durable-file.js';
 import { systemRandom } from '../../base/system/random.js';
 
-export interface Patience {
+export interface RewriteTimeouts {
   /**
    * Time after which another command's claim is stale; a claim normally lasts milliseconds. It doubles after each
    * removal, in case the disk is slow for all writers.
@@ -23,8 +23,8 @@ export interface Patience {
   readonly totalMs: number;
 }
 
-const PATIENCE: Patience = { claimMs: 3_000, totalMs: 60_000 };
-const LONGEST_PAUSE_MS = 40;
+const DEFAULT_TIMEOUTS: RewriteTimeouts = { claimMs: 3_000, totalMs: 60_000 };
+const MAX_RETRY_DELAY_MS = 40;
 const CLAIM = /^\.(.+)\.[0-9a-f]{16}\.claim$/s;
 
 /**
@@ -32,15 +32,15 @@ const CLAIM = /^\.(.+)\.[0-9a-f]{16}\.claim$/s;
  * and is called again after a concurrent change. Throws OVERLOADED on timeout, and propagates errors of `makeText` and
  * the file system.
  */
-export async function rewriteFile(path: string, makeText: () => string, patience = PATIENCE): Promise<void> {
-  const others = new OtherClaims(path, patience.claimMs);
-  const deadlineMs = performance.now() + patience.totalMs;
+export async function rewriteFile(path: string, makeText: () => string, timeouts = DEFAULT_TIMEOUTS): Promise<void> {
+  const others = new OtherClaims(path, timeouts.claimMs);
+  const deadlineMs = performance.now() + timeouts.totalMs;
   do {
     if ((await others.areGone()) && (await tryOnce(path, makeText))) return;
     // Jitter keeps two writers from colliding again.
-    await sleep(systemRandom.next() * LONGEST_PAUSE_MS);
+    await sleep(systemRandom.next() * MAX_RETRY_DELAY_MS);
   } while (performance.now() < deadlineMs);
-  throw new MesoError('OVERLOADED', `${path} is being changed by others for ${patience.totalMs / 1000}s`, {
+  throw new MesoError('OVERLOADED', `${path} is being changed by others for ${timeouts.totalMs / 1000}s`, {
     suggestions: ['the same again'],
   });
 }
@@ -48,11 +48,11 @@ export async function rewriteFile(path: string, makeText: () => string, patience
 class OtherClaims {
   readonly #path: string;
   readonly #seenSinceMs = new Map<string, number>();
-  #patienceMs: number;
+  #staleAfterMs: number;
 
-  constructor(path: string, patienceMs: number) {
+  constructor(path: string, initialStaleAfterMs: number) {
     this.#path = path;
-    this.#patienceMs = patienceMs;
+    this.#staleAfterMs = initialStaleAfterMs;
   }
 
   /** Deletes stale claims and returns whether none remain. */
@@ -60,9 +60,9 @@ class OtherClaims {
     const claims = await claimsOf(this.#path);
     const nowMs = performance.now();
     for (const claim of claims) if (!this.#seenSinceMs.has(claim)) this.#seenSinceMs.set(claim, nowMs);
-    const stale = claims.filter((claim) => nowMs - (this.#seenSinceMs.get(claim) ?? nowMs) >= this.#patienceMs);
+    const stale = claims.filter((claim) => nowMs - (this.#seenSinceMs.get(claim) ?? nowMs) >= this.#staleAfterMs);
     for (const claim of stale) await rm(claim, { force: true });
-    if (stale.length > 0) this.#patienceMs *= 2;
+    if (stale.length > 0) this.#staleAfterMs *= 2;
     return stale.length === claims.length;
   }
 }

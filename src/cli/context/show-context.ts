@@ -1,13 +1,13 @@
 /** Implements `context show`: prints the selected cluster and the source of each setting. */
 import { formatAddress } from '../../net/address.js';
 import type { Console } from '../console.js';
-import { formatDocument, type OutputForm } from '../output-form.js';
+import { formatDocument, type OutputFormat } from '../output-form.js';
 import { formatTable } from '../table.js';
 import { mastersText } from './change-contexts.js';
 import { type ChosenCluster, configPath, loadContexts } from './choose-cluster.js';
 
-export interface ShowOptions {
-  readonly form: OutputForm;
+export interface ShowContextOptions {
+  readonly form: OutputFormat;
   readonly origin: boolean;
 }
 
@@ -19,11 +19,11 @@ interface Setting {
   readonly origin: string;
 }
 
-const OF_SECURED: ReadonlySet<string> = new Set(['ca', 'token_file']);
+const SECURITY_SETTINGS: ReadonlySet<string> = new Set(['ca', 'token_file']);
 
 export async function showContext(
   cluster: ChosenCluster,
-  { form, origin }: ShowOptions,
+  { form, origin }: ShowContextOptions,
   env: NodeJS.ProcessEnv,
   console: Console,
 ): Promise<void> {
@@ -35,7 +35,7 @@ export async function showContext(
   }
   if (form === 'name') return console.print(`${cluster.context?.name ?? mastersText(cluster)}\n`);
   // Hide unset security settings, which are irrelevant to unsecured clusters.
-  const shown = settings.filter(({ name, value }) => value !== null || !OF_SECURED.has(name));
+  const shown = settings.filter(({ name, value }) => value !== null || !SECURITY_SETTINGS.has(name));
   const rows = shown.map((setting) => [setting.name, setting.text, ...(origin ? [setting.origin] : [])]);
   const heads = ['SETTING', 'VALUE', ...(origin ? ['ORIGIN'] : [])];
   await console.print(`${formatTable(heads, rows).join('\n')}\n`);

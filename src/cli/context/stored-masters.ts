@@ -5,9 +5,9 @@ import { readTextFileSync } from '../../base/system/read-text.js';
 import { type Address, formatAddress, parseAddress } from '../../net/address.js';
 import { readLearned } from '../../net/learned-masters.js';
 import { configPath } from './choose-cluster.js';
-import type { Context } from './contexts.js';
+import type { ClusterContext } from './contexts.js';
 
-export type NamedMasters = Pick<Context, 'masters' | 'name'>;
+export type NamedMasters = Pick<ClusterContext, 'masters' | 'name'>;
 
 export interface StoredMasters {
   /** Addresses of the discovered masters, as HOST:PORT. */

@@ -5,16 +5,16 @@
 import { type Address, formatAddress } from '../../net/address.js';
 import { sanitize } from '../../views/text/width.js';
 import type { Console } from '../console.js';
-import { formatDocument, type OutputForm } from '../output-form.js';
+import { formatDocument, type OutputFormat } from '../output-form.js';
 import { formatTable } from '../table.js';
 import { type MasterProbe, probeMaster } from './probe-master.js';
-import type { ReachedCluster } from './reach-cluster.js';
+import type { ResolvedCluster } from './reach-cluster.js';
 
 /** The same exit status as for NO_MASTER. */
 const NO_LEADER_STATUS = 5;
 
 /** Prints the probe results and returns the exit status, which is 0 if the leader responds. */
-export async function testContext(cluster: ReachedCluster, form: OutputForm, console: Console): Promise<number> {
+export async function testContext(cluster: ResolvedCluster, form: OutputFormat, console: Console): Promise<number> {
   const named = await Promise.all(cluster.masters.map((master) => probeMaster(master, cluster.access)));
   const probes = [...named, ...(await probeUnnamedLeader(named, cluster))];
   const leads = probes.some(({ state }) => state === 'LEADER');
@@ -32,7 +32,7 @@ export async function testContext(cluster: ReachedCluster, form: OutputForm, con
 /** Probes the address to which followers redirect, because it must be reachable too. */
 async function probeUnnamedLeader(
   probes: readonly MasterProbe[],
-  { access }: ReachedCluster,
+  { access }: ResolvedCluster,
 ): Promise<readonly MasterProbe[]> {
   if (probes.some(({ state }) => state === 'LEADER')) return [];
   const leader = probes.find((probe) => probe.leader !== undefined)?.leader;

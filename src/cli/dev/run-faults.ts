@@ -11,11 +11,11 @@ export interface FaultRun {
 }
 
 /** Downtime of a killed agent: long enough for the master to mark it unreachable and for a scheduler to react. */
-const AGENT_AWAY_MS = 10_000;
+const AGENT_DOWNTIME_MS = 10_000;
 
-export function runFaults(plan: readonly PlannedFault[], faults: DevFaults, say: (line: string) => void): FaultRun {
+export function runFaults(plan: readonly PlannedFault[], faults: DevFaults, print: (line: string) => void): FaultRun {
   const startedMs = performance.now();
-  const tell = (line: string) => say(`after ${formatSpan(performance.now() - startedMs)}: ${line}`);
+  const tell = (line: string) => print(`after ${formatSpan(performance.now() - startedMs)}: ${line}`);
   const stopping = new AbortController();
   const waiting = new Set(plan);
   const run = async (fault: PlannedFault) => {
@@ -35,12 +35,12 @@ export function runFaults(plan: readonly PlannedFault[], faults: DevFaults, say:
   };
 }
 
-interface Surroundings {
+interface FaultContext {
   readonly tell: (line: string) => void;
   readonly signal: AbortSignal;
 }
 
-async function perform({ kind }: PlannedFault, faults: DevFaults, { signal, tell }: Surroundings): Promise<void> {
+async function perform({ kind }: PlannedFault, faults: DevFaults, { signal, tell }: FaultContext): Promise<void> {
   switch (kind) {
     case 'rescind':
       await faults.rescindOffers();
@@ -55,7 +55,7 @@ async function perform({ kind }: PlannedFault, faults: DevFaults, { signal, tell
     case 'agent': {
       const name = await faults.loseAgent();
       tell(`${name} is killed; its tasks run on, but nobody hears of them`);
-      await pause(AGENT_AWAY_MS, signal);
+      await pause(AGENT_DOWNTIME_MS, signal);
       if (signal.aborted) return;
       await faults.bringBack(name);
       if (!signal.aborted) tell(`${name} is back, with its tasks`);

@@ -23,14 +23,14 @@ export interface LocalCommand {
 }
 
 /** Validates `--local`. Throws BAD_INPUT for task-only flags, which would otherwise be silently ignored. */
-export function checkLocal(input: TaskRequestInput | undefined): void {
+export function validateLocalCommand(input: TaskRequestInput | undefined): void {
   if (input === undefined)
     throw new MesoError('BAD_INPUT', '--local: nothing to run: write -- and then the command', {
       suggestions: ['mesoctl dev --local -- ./my-test'],
     });
   const { cpus = DEFAULT_CPUS, disk = DEFAULT_DISK, mem = DEFAULT_MEM, resources } = input;
   const { health = {}, hostname, image, name, networks = [], publish = [], uris = [], user } = input;
-  const ofTasks = {
+  const taskOnlyFlags = {
     '--cpus': cpus !== DEFAULT_CPUS,
     '--mem': mem !== DEFAULT_MEM,
     '--disk': disk !== DEFAULT_DISK,
@@ -51,7 +51,7 @@ export function checkLocal(input: TaskRequestInput | undefined): void {
     '--user': user !== undefined,
     '--health-*': Object.values(health).some((one) => one !== undefined),
   };
-  const given = Object.entries(ofTasks).flatMap(([flag, isGiven]) => (isGiven ? [flag] : []));
+  const given = Object.entries(taskOnlyFlags).flatMap(([flag, isGiven]) => (isGiven ? [flag] : []));
   if (given.length > 0)
     throw new MesoError('BAD_INPUT', `${given.join(', ')}: only for tasks, and with --local the command is none`);
 }
@@ -71,15 +71,15 @@ export async function runLocal(
     MESOCTL_CONTEXT: undefined,
   };
   const command = withUmask(umask, () => runAttached(program, args, environment));
-  const passOn = () => {
+  const forwardSignal = () => {
     const signal = interrupts.first?.signal ?? SIGINT;
     // A terminal already delivers Ctrl-C to the whole foreground process group.
     if (signal !== SIGINT || !process.stdin.isTTY) command.signal(signal);
   };
   const kill = () => command.signal(SIGKILL);
-  interrupts.stage(0).addEventListener('abort', passOn, { once: true });
+  interrupts.stage(0).addEventListener('abort', forwardSignal, { once: true });
   interrupts.stage(1).addEventListener('abort', kill, { once: true });
-  if (interrupts.stage(0).aborted) passOn();
+  if (interrupts.stage(0).aborted) forwardSignal();
   return command.ended.catch((error: unknown) => {
     const isMissing = error instanceof MesoError && error.code === 'NOT_FOUND';
     throw new CommandFailure('LAUNCH_FAILED', messageOf(error), isMissing ? NOT_FOUND : NOT_EXECUTABLE);

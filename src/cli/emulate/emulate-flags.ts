@@ -6,10 +6,10 @@ const count = (summary: string, helpGroup: string, min: number, max: number) =>
 const text = (summary: string, helpGroup: string, helpValue: string) => Flags.string({ summary, helpValue, helpGroup });
 const toggle = (summary: string, helpGroup: string) => Flags.boolean({ summary, helpGroup });
 
-export const MOST_AGENTS = 1_000_000;
+export const MAX_EMULATED_AGENTS = 1_000_000;
 
 export const emulateFlags = {
-  agents: count('number of agents (1000)', 'AGENTS', 1, MOST_AGENTS),
+  agents: count('number of agents (1000)', 'AGENTS', 1, MAX_EMULATED_AGENTS),
   ladder: text('cluster sizes to fill with tasks in sequence; prints a table for sizing masters', 'AGENTS', 'N,N,...'),
   'agent-resources': text('resources per agent (cpus:8;mem:32768)', 'AGENTS', 'RESOURCES'),
   'agents-per-connection': count(

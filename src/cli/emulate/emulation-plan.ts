@@ -4,12 +4,12 @@ import type { Random } from '../../base/random.js';
 import { isRejection } from '../../base/rejection.js';
 import { parseDuration } from '../../base/text/duration.js';
 import { formatCount } from '../../base/text/format.js';
-import type { EmulationOptions, Kills } from '../../daemon/emulator/emulation.js';
+import type { EmulationOptions, LeaderKillOptions } from '../../daemon/emulator/emulation.js';
 import type { WorkloadOptions } from '../../daemon/emulator/workload.js';
 import { Resources } from '../../offers/resources/resources.js';
 import { sample } from '../../simulator/distribution.js';
 import { isHelp } from '../usual-names.js';
-import { MOST_AGENTS } from './emulate-flags.js';
+import { MAX_EMULATED_AGENTS } from './emulate-flags.js';
 
 export interface EmulateFlags {
   readonly agents?: number | undefined;
@@ -54,8 +54,8 @@ export interface EmulationPlan
 
 const FRAMEWORKS = 10;
 const TASK_NAMES = ['cpus', 'mem', 'disk'];
-const OF_OWN_MASTERS = ['masters', 'kill-leader', 'stop-leader', 'secured', 'churn', 'work-dir'] as const;
-const NOT_OF_LADDERS = [
+const MANAGED_MASTER_FLAGS = ['masters', 'kill-leader', 'stop-leader', 'secured', 'churn', 'work-dir'] as const;
+const SWEEP_EXCLUDED_FLAGS = [
   'agents',
   'task-length',
   'tasks',
@@ -71,31 +71,31 @@ const NOT_OF_LADDERS = [
   'chart',
 ] as const;
 /** File descriptors reserved for uses other than connections. */
-const OTHER_FILES = 1_000;
+const RESERVED_FDS = 1_000;
 /** Maximum number of connections to one port. Linux allocates ephemeral ports slowly when few remain. */
 const MAX_CONNECTIONS = 12_000;
 
 /** Validates the flags and plans one run. `openFiles` is the process's file descriptor limit. */
 export function planEmulation(flags: EmulateFlags, openFiles: number, random: Random): EmulationPlan {
-  refuseMixtures(flags);
+  rejectConflictingFlags(flags);
   const { agents: count = 1_000, format = 'protobuf', frameworks = FRAMEWORKS } = flags;
   const masters = flags.master === undefined ? (flags.masters ?? 1) : undefined;
   const agent = resourcesOf('agent-resources', flags['agent-resources'] ?? 'cpus:8;mem:32768');
   const workload = workloadOf(flags, agent, random);
   // With several masters, each agent has a second connection to watch for leader changes.
   const each = (masters ?? flags.master?.split(',').length) === 1 ? 1 : 2;
-  const room = Math.min(
+  const connectionLimit = Math.min(
     MAX_CONNECTIONS,
-    Math.floor((openFiles - Math.min(OTHER_FILES, openFiles / 4) - 2 * frameworks) / each),
+    Math.floor((openFiles - Math.min(RESERVED_FDS, openFiles / 4) - 2 * frameworks) / each),
   );
-  const fewest = Math.ceil(count / Math.max(1, room));
+  const fewest = Math.ceil(count / Math.max(1, connectionLimit));
   const perConnection = flags['agents-per-connection'] ?? fewest;
-  if (room < 1 || perConnection < fewest)
+  if (connectionLimit < 1 || perConnection < fewest)
     throw new MesoError(
       'BAD_INPUT',
-      `this machine has room for ${formatCount(Math.max(0, room))} connections of agents`,
+      `this machine has room for ${formatCount(Math.max(0, connectionLimit))} connections of agents`,
       {
-        suggestions: [room < 1 ? 'fewer --frameworks' : `--agents-per-connection ${fewest}`],
+        suggestions: [connectionLimit < 1 ? 'fewer --frameworks' : `--agents-per-connection ${fewest}`],
       },
     );
   const isCountedOut = (workload.tasks ?? flags.kills ?? flags.probes) !== undefined;
@@ -122,16 +122,16 @@ export function planEmulation(flags: EmulateFlags, openFiles: number, random: Ra
  * Returns one plan per cluster size of `--ladder`. Its duration is that of the idle phase, by default one agent ping
  * interval.
  */
-export function planLadder(flags: EmulateFlags, openFiles: number, random: Random): readonly EmulationPlan[] {
-  const other = NOT_OF_LADDERS.find((flag) => flags[flag] !== undefined);
+export function planScaleSweep(flags: EmulateFlags, openFiles: number, random: Random): readonly EmulationPlan[] {
+  const other = SWEEP_EXCLUDED_FLAGS.find((flag) => flags[flag] !== undefined);
   if (other !== undefined) throw new MesoError('BAD_INPUT', `--ladder and --${other} exclude each other`);
   if (flags.frameworks === 0)
     throw new MesoError('BAD_INPUT', '--ladder takes frameworks that launch tasks', {
       suggestions: ['--frameworks 1'],
     });
   return (flags.ladder ?? '').split(',').map((size) => {
-    if (!/^[1-9]\d*$/.test(size) || Number(size) > MOST_AGENTS)
-      throw new MesoError('BAD_INPUT', `--ladder: '${size}' is no number of agents from 1 to ${MOST_AGENTS}`, {
+    if (!/^[1-9]\d*$/.test(size) || Number(size) > MAX_EMULATED_AGENTS)
+      throw new MesoError('BAD_INPUT', `--ladder: '${size}' is no number of agents from 1 to ${MAX_EMULATED_AGENTS}`, {
         suggestions: ['--ladder 1000,10000,50000'],
       });
     const own = { agents: Number(size), 'task-length': 'forever', duration: flags.duration ?? '15secs' };
@@ -139,7 +139,7 @@ export function planLadder(flags: EmulateFlags, openFiles: number, random: Rando
   });
 }
 
-function refuseMixtures(flags: EmulateFlags): void {
+function rejectConflictingFlags(flags: EmulateFlags): void {
   const [word] = flags.words;
   if (word !== undefined)
     throw new MesoError('BAD_INPUT', `'${word}' is no flag`, { suggestions: ['flags of the masters stand after --'] });
@@ -147,7 +147,7 @@ function refuseMixtures(flags: EmulateFlags): void {
     throw new MesoError('BAD_INPUT', 'flags after -- go to the masters, which would print their help and end', {
       suggestions: ['mesoctl master start --help', 'mesoctl emulate --help'],
     });
-  const ofOwn = OF_OWN_MASTERS.find((flag) => flags[flag] !== undefined);
+  const ofOwn = MANAGED_MASTER_FLAGS.find((flag) => flags[flag] !== undefined);
   if (flags.master !== undefined && (ofOwn !== undefined || flags.masterArgs.length > 0))
     throw new MesoError(
       'BAD_INPUT',
@@ -166,7 +166,7 @@ function refuseMixtures(flags: EmulateFlags): void {
     });
 }
 
-function killsOf(flags: EmulateFlags): Kills | undefined {
+function killsOf(flags: EmulateFlags): LeaderKillOptions | undefined {
   const { 'kill-leader': kill, kills: count, masters = 1, 'stop-leader': stop } = flags;
   if (kill !== undefined && stop !== undefined)
     throw new MesoError('BAD_INPUT', '--kill-leader and --stop-leader exclude each other');

@@ -1,11 +1,11 @@
 /** Formats the results of an emulation as JSON and as text. */
 import { formatBytes, formatCount, formatCounted, formatPercent, formatRate } from '../../base/text/format.js';
-import { Durations, type Outstanding, type Quantiles } from '../../daemon/emulator/durations.js';
-import type { EmulationResult, Failover, Moment } from '../../daemon/emulator/emulation.js';
-import type { Pauses } from '../../daemon/emulator/pauses.js';
+import { DurationHistogram, type UnfinishedDurations, type Quantiles } from '../../daemon/emulator/durations.js';
+import type { EmulationResult, FailoverTimes, EmulationSample } from '../../daemon/emulator/emulation.js';
+import type { LeaderPauses } from '../../daemon/emulator/pauses.js';
 import { formatTable } from '../table.js';
 import type { EmulationPlan } from './emulation-plan.js';
-import { pauseSpans, pausesRecord, rounded, seconds, span } from './figures.js';
+import { formatPauses, pausesRecord, roundSignificant, toRoundedSeconds, formatMeasuredSeconds } from './figures.js';
 
 export type EmulationRecord = ReturnType<typeof emulationRecord>;
 
@@ -15,16 +15,16 @@ const BUSY = 0.85;
 const FULL = 0.95;
 
 function quantilesRecord({ longestMs, p50Ms, p99Ms }: Quantiles) {
-  return { p50: seconds(p50Ms), p99: seconds(p99Ms), max: seconds(longestMs) };
+  return { p50: toRoundedSeconds(p50Ms), p99: toRoundedSeconds(p99Ms), max: toRoundedSeconds(longestMs) };
 }
 
-function outstandingRecord({ count, longestMs }: Outstanding) {
-  return { count, max_seconds: seconds(longestMs) };
+function outstandingRecord({ count, longestMs }: UnfinishedDurations) {
+  return { count, max_seconds: toRoundedSeconds(longestMs) };
 }
 
-function recoveryRecord(failovers: readonly Failover[]) {
+function recoveryRecord(failovers: readonly FailoverTimes[]) {
   const over = (what: 'agentsBackMs' | 'firstOfferMs' | 'frameworksBackMs') => {
-    const durations = new Durations();
+    const durations = new DurationHistogram();
     for (const failover of failovers) if (failover[what] !== undefined) durations.add(failover[what]);
     return quantilesRecord(durations.quantiles());
   };
@@ -35,13 +35,13 @@ function recoveryRecord(failovers: readonly Failover[]) {
   };
 }
 
-function phaseRecord(from: Moment, to: Moment, pauses: Pauses) {
+function phaseRecord(from: EmulationSample, to: EmulationSample, pauses: LeaderPauses) {
   return {
-    seconds: seconds(to.atMs - from.atMs) ?? 0,
-    masters_cpu_seconds: rounded(to.masters && to.masters.cpuSeconds - (from.masters?.cpuSeconds ?? 0)),
+    seconds: toRoundedSeconds(to.atMs - from.atMs) ?? 0,
+    masters_cpu_seconds: roundSignificant(to.masters && to.masters.cpuSeconds - (from.masters?.cpuSeconds ?? 0)),
     master_memory_bytes: to.masters === undefined ? null : Math.max(...to.masters.memoryBytes),
     master_peak_bytes: to.masters?.peakBytes ?? null,
-    emulator_cpu_seconds: rounded(to.ownCpuSeconds - from.ownCpuSeconds) ?? 0,
+    emulator_cpu_seconds: roundSignificant(to.ownCpuSeconds - from.ownCpuSeconds) ?? 0,
     longest_pause_seconds: pausesRecord(pauses),
   };
 }
@@ -63,8 +63,8 @@ export function emulationRecord(plan: EmulationPlan, result: EmulationResult) {
     work,
     tasks: {
       started,
-      seconds: seconds(startingMs) ?? 0,
-      per_second: rounded(started && (1000 * started) / startingMs) ?? 0,
+      seconds: toRoundedSeconds(startingMs) ?? 0,
+      per_second: roundSignificant(started && (1000 * started) / startingMs) ?? 0,
       lacked_room: running > FULL * slots && started !== wanted,
       running,
       finished,
@@ -82,15 +82,15 @@ export function emulationRecord(plan: EmulationPlan, result: EmulationResult) {
             count: probes.count,
             delay_seconds: quantilesRecord(probes.delays),
             overdue: outstandingRecord(probes.overdue),
-            cluster_full: rounded(probes.fullness),
+            cluster_full: roundSignificant(probes.fullness),
           },
     changes: changes ?? null,
     failovers: failovers.map((failover) => ({
       running: failover.running,
-      first_offer_seconds: seconds(failover.firstOfferMs),
-      frameworks_back_seconds: seconds(failover.frameworksBackMs),
-      agents_back_seconds: seconds(failover.agentsBackMs),
-      cut_short_seconds: seconds(failover.cutShortMs),
+      first_offer_seconds: toRoundedSeconds(failover.firstOfferMs),
+      frameworks_back_seconds: toRoundedSeconds(failover.frameworksBackMs),
+      agents_back_seconds: toRoundedSeconds(failover.agentsBackMs),
+      cut_short_seconds: toRoundedSeconds(failover.cutShortMs),
       longest_pause_seconds: pausesRecord(failover.pauses),
     })),
     unprovoked_elections: elections,
@@ -110,17 +110,17 @@ export function emulationTitle(record: EmulationRecord): string {
 
 export function emulationText(record: EmulationRecord): string {
   const { joining, launch_seconds: launch, tasks, unprovoked_elections: elections, work } = record;
-  const [loop, collector] = pauseSpans(work.longest_pause_seconds);
+  const [loop, collector] = formatPauses(work.longest_pause_seconds);
   const rate = `${formatRate(tasks.per_second)} a second${tasks.lacked_room ? ', all that the agents had room for' : ''}`;
-  const fates = (['running', 'finished', 'drained', 'lost'] as const).filter(
-    (fate) => fate !== 'drained' || tasks.drained > 0,
+  const outcomes = (['running', 'finished', 'drained', 'lost'] as const).filter(
+    (outcome) => outcome !== 'drained' || tasks.drained > 0,
   );
   const rows = [
-    ['agents joined', `in ${span(joining.seconds)}`],
-    ['tasks started', `${formatCount(tasks.started)} in ${span(tasks.seconds)}: ${rate}`],
+    ['agents joined', `in ${formatMeasuredSeconds(joining.seconds)}`],
+    ['tasks started', `${formatCount(tasks.started)} in ${formatMeasuredSeconds(tasks.seconds)}: ${rate}`],
     ['ACCEPT to RUNNING', quantilesText(launch)],
     ...outstandingRows('no answer', tasks.unanswered, launch),
-    ['tasks at the end', fates.map((fate) => `${formatCount(tasks[fate])} ${fate}`).join(', ')],
+    ['tasks at the end', outcomes.map((outcome) => `${formatCount(tasks[outcome])} ${outcome}`).join(', ')],
     ...(tasks.dropped === 0 ? [] : [['launches dropped', `${formatCount(tasks.dropped)}, and made again`]]),
     ...(tasks.twice === 0 ? [] : [['ran twice', formatCount(tasks.twice)]]),
     ...probeRows(record),
@@ -134,7 +134,7 @@ export function emulationText(record: EmulationRecord): string {
 }
 
 function quantilesText({ max, p50, p99 }: EmulationRecord['launch_seconds']): string {
-  return `p50 ${span(p50)}, p99 ${span(p99)}, longest ${span(max)}`;
+  return `p50 ${formatMeasuredSeconds(p50)}, p99 ${formatMeasuredSeconds(p99)}, longest ${formatMeasuredSeconds(max)}`;
 }
 
 /**
@@ -147,7 +147,7 @@ function outstandingRows(
   { max }: EmulationRecord['launch_seconds'],
 ): string[][] {
   if (oldest === null || oldest <= (max ?? 0)) return [];
-  return [[name, `${formatCount(count)} at the end, the oldest for ${span(oldest)}`]];
+  return [[name, `${formatCount(count)} at the end, the oldest for ${formatMeasuredSeconds(oldest)}`]];
 }
 
 function probeRows({ probes }: EmulationRecord): string[][] {
@@ -177,12 +177,12 @@ function costRows({ joining, tasks, work }: EmulationRecord): string[][] {
   if (work.masters_cpu_seconds === null) return [emulator];
   const each =
     tasks.started === 0 ? '' : `, ${formatCount((1e6 * work.masters_cpu_seconds) / tasks.started)}us for each task`;
-  const [before, after, most] = [joining.master_memory_bytes, work.master_memory_bytes, work.master_peak_bytes].map(
+  const [before, after, peak] = [joining.master_memory_bytes, work.master_memory_bytes, work.master_peak_bytes].map(
     (bytes) => formatBytes(bytes ?? 0),
   );
   return [
     ['the masters', `${formatPercent(work.masters_cpu_seconds, work.seconds)} of a core${each}`],
-    ['memory of a master', `${before} with the agents, ${after} at the end, ${most} at most`],
+    ['memory of a master', `${before} with the agents, ${after} at the end, ${peak} at most`],
     emulator,
   ];
 }
@@ -192,16 +192,16 @@ function failoverLines({ failovers, recovery_seconds: recovery }: EmulationRecor
   const rows = failovers.map(({ cut_short_seconds: cut, ...one }, at) => [
     String(at + 1),
     formatCount(one.running),
-    span(one.first_offer_seconds),
+    formatMeasuredSeconds(one.first_offer_seconds),
     ...[one.frameworks_back_seconds, one.agents_back_seconds].map((back) =>
-      back === null ? `>${span(cut)}` : span(back),
+      back === null ? `>${formatMeasuredSeconds(cut)}` : formatMeasuredSeconds(back),
     ),
-    ...pauseSpans(one.longest_pause_seconds),
+    ...formatPauses(one.longest_pause_seconds),
   ]);
   const quantiles = (['p50', 'p99'] as const).map((name) => [
     name,
     '',
-    ...[recovery.first_offer, recovery.frameworks_back, recovery.agents_back].map((one) => span(one[name])),
+    ...[recovery.first_offer, recovery.frameworks_back, recovery.agents_back].map((one) => formatMeasuredSeconds(one[name])),
   ]);
   const head = ['KILL', 'TASKS', 'FIRST OFFER', 'FRAMEWORKS BACK', 'AGENTS BACK', 'PAUSE', 'COLLECTOR'];
   return ['', ...formatTable(head, rows.length === 1 ? rows : [...rows, ...quantiles])];

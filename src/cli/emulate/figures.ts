@@ -1,26 +1,26 @@
 /** Number formatting for the reports of `mesoctl emulate`. Null means not measured. */
 import { formatCount } from '../../base/text/format.js';
-import type { Pauses } from '../../daemon/emulator/pauses.js';
+import type { LeaderPauses } from '../../daemon/emulator/pauses.js';
 
-export function rounded(value: number | undefined): number | null {
+export function roundSignificant(value: number | undefined): number | null {
   return value === undefined ? null : Number(value.toPrecision(4));
 }
 
-export function seconds(ms: number | undefined): number | null {
-  return rounded(ms && ms / 1000);
+export function toRoundedSeconds(ms: number | undefined): number | null {
+  return roundSignificant(ms && ms / 1000);
 }
 
-export function pausesRecord({ collectorMs, eventLoopMs, hasGap = false }: Pauses = {}) {
-  return { collector: seconds(collectorMs), event_loop: seconds(eventLoopMs), has_gap: hasGap };
+export function pausesRecord({ collectorMs, eventLoopMs, hasGap = false }: LeaderPauses = {}) {
+  return { collector: toRoundedSeconds(collectorMs), event_loop: toRoundedSeconds(eventLoopMs), has_gap: hasGap };
 }
 
 /** Formats the longest event loop pause and the longest garbage collection pause. */
-export function pauseSpans({ collector, event_loop, has_gap }: ReturnType<typeof pausesRecord>): readonly string[] {
-  return [event_loop, collector].map((one) => (has_gap && one !== null ? `>=${span(one)}` : span(one)));
+export function formatPauses({ collector, event_loop, has_gap }: ReturnType<typeof pausesRecord>): readonly string[] {
+  return [event_loop, collector].map((one) => (has_gap && one !== null ? `>=${formatMeasuredSeconds(one)}` : formatMeasuredSeconds(one)));
 }
 
 /** Formats a duration given in seconds, such as `38ms`, `2.4s` or `104s`. */
-export function span(given: number | null): string {
+export function formatMeasuredSeconds(given: number | null): string {
   if (given === null) return '-';
   if (given < 1) return `${Math.round(given * 1000)}ms`;
   return `${given < 100 ? Number(given.toFixed(1)) : formatCount(given)}s`;

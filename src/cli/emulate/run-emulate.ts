@@ -12,30 +12,30 @@ import { systemRandom } from '../../base/system/random.js';
 import { formatCount, formatCounted } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { OperatorClient } from '../../client/operator-client.js';
-import { Emulation, type Moment } from '../../daemon/emulator/emulation.js';
-import type { Masters } from '../../daemon/emulator/masters.js';
+import { Emulation, type EmulationSample } from '../../daemon/emulator/emulation.js';
+import type { TargetMasters } from '../../daemon/emulator/masters.js';
 import { onTerminationSignal } from '../../daemon/lifecycle/signals.js';
 import { formatAddress, parseAddresses } from '../../net/address.js';
 import { openConsole } from '../console.js';
 import { Progress } from '../progress.js';
 import { planEmulation } from './emulation-plan.js';
 import { emulationRecord, emulationText, emulationTitle } from './emulation-report.js';
-import { runLadder } from './run-ladder.js';
-import { Series } from './series.js';
-import { type EmulateOptions, type Stage, startMasters } from './stage.js';
+import { runScaleSweep } from './run-ladder.js';
+import { TimeSeriesWriter } from './series.js';
+import { type EmulateOptions, type EmulationSetup, startMasters } from './stage.js';
 
-const USUAL_OPEN_FILES = 1024;
+const DEFAULT_OPEN_FILES = 1024;
 
 /** Resolves with the exit status. */
 export async function runEmulate(options: EmulateOptions): Promise<number> {
   const console = openConsole({ quiet: options.quiet });
   const ending = new AbortController();
-  const stage: Stage = {
+  const setup: EmulationSetup = {
     console,
     progress: new Progress(console, 'Waiting for a leader', () => systemClock.now().unixMs),
     logLevel: options.debug ? 'debug' : 'silent',
     random: seededRandom(Math.floor(systemRandom.next() * 2 ** 32)),
-    openFiles: findOpenFileLimit() ?? USUAL_OPEN_FILES,
+    openFiles: findOpenFileLimit() ?? DEFAULT_OPEN_FILES,
     ending,
   };
   const end = () => ending.abort();
@@ -43,23 +43,23 @@ export async function runEmulate(options: EmulateOptions): Promise<number> {
   // The terminal may disconnect during a long run.
   process.on('SIGHUP', end);
   try {
-    return await (options.ladder === undefined ? runOne : runLadder)(options, stage);
+    return await (options.ladder === undefined ? runOne : runScaleSweep)(options, setup);
   } catch (error) {
     // The run was interrupted before it had any results.
     if (ending.signal.aborted && error === ending.signal.reason && !(error instanceof MesoError)) return 130;
     throw error;
   } finally {
-    stage.progress.end();
+    setup.progress.end();
     removeHandlers();
     process.off('SIGHUP', end);
   }
 }
 
-async function runOne(options: EmulateOptions, stage: Stage): Promise<number> {
-  const { console, ending, logLevel, openFiles, progress, random } = stage;
+async function runOne(options: EmulateOptions, setup: EmulationSetup): Promise<number> {
+  const { console, ending, logLevel, openFiles, progress, random } = setup;
   const plan = planEmulation(options, openFiles, random);
-  const series = new Series(options, plan.masters ?? 0);
-  const onMoment = (moment: Moment) => {
+  const series = new TimeSeriesWriter(options, plan.masters ?? 0);
+  const onMoment = (moment: EmulationSample) => {
     const { agents, running, started } = moment;
     progress.update(
       `${formatCounted(agents, 'agent')}, ${formatCounted(started, 'task')} started, ${formatCount(running)} running`,
@@ -94,7 +94,7 @@ async function runOne(options: EmulateOptions, stage: Stage): Promise<number> {
 }
 
 /** Refuses a cluster that has agents, because real tasks could land on emulated agents that never run them. */
-async function checkEmpty(given: string): Promise<Masters> {
+async function checkEmpty(given: string): Promise<TargetMasters> {
   const masters = parseAddresses(given);
   if (isRejection(masters)) throw new MesoError('BAD_INPUT', `--master: ${masters.message}`);
   const client = new OperatorClient({ masters });

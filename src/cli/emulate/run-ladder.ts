@@ -6,12 +6,12 @@ import { MesoError } from '../../base/error.js';
 import { systemClock } from '../../base/system/clock.js';
 import { createLogger } from '../../base/system/logger.js';
 import { formatCounted } from '../../base/text/format.js';
-import { Rung, type Step } from '../../daemon/emulator/rung.js';
-import { type EmulationPlan, planLadder } from './emulation-plan.js';
-import { ladderText, type RungRecord, rungRecord } from './ladder-report.js';
-import { type EmulateOptions, type Stage, startMasters } from './stage.js';
+import { ScaleStep, type MeasurementPhase } from '../../daemon/emulator/rung.js';
+import { type EmulationPlan, planScaleSweep } from './emulation-plan.js';
+import { formatScaleSweep, type SweepStepRecord, sweepStepRecord } from './ladder-report.js';
+import { type EmulateOptions, type EmulationSetup, startMasters } from './stage.js';
 
-const DOING: Readonly<Record<Step, string>> = {
+const STEP_LABELS: Readonly<Record<MeasurementPhase, string>> = {
   agent: 'they join',
   task: 'tasks are launched',
   rest: 'at rest',
@@ -21,39 +21,39 @@ const DOING: Readonly<Record<Step, string>> = {
 };
 
 /** Resolves with the exit status. */
-export async function runLadder(options: EmulateOptions, stage: Stage): Promise<number> {
-  const rungs: RungRecord[] = [];
+export async function runScaleSweep(options: EmulateOptions, setup: EmulationSetup): Promise<number> {
+  const rungs: SweepStepRecord[] = [];
   let failure: string | null = null;
-  for (const plan of planLadder(options, stage.openFiles, stage.random))
+  for (const plan of planScaleSweep(options, setup.openFiles, setup.random))
     try {
-      rungs.push(await climb(plan, options, stage));
+      rungs.push(await measureSize(plan, options, setup));
     } catch (error) {
       const isOfSize = error instanceof MesoError && error.code !== 'BAD_INPUT';
       if (isOfSize) failure = `With ${formatCounted(plan.agents.count, 'agent')}: ${error.message}`;
-      else if (error instanceof MesoError || !stage.ending.signal.aborted || rungs.length === 0) throw error;
+      else if (error instanceof MesoError || !setup.ending.signal.aborted || rungs.length === 0) throw error;
       break;
     }
-  stage.progress.end();
+  setup.progress.end();
   const record = { masters: options.masters ?? 1, secured: options.secured === true, rungs, failure };
-  await stage.console.print(options.json ? `${JSON.stringify(record, null, 2)}\n` : ladderText(record));
+  await setup.console.print(options.json ? `${JSON.stringify(record, null, 2)}\n` : formatScaleSweep(record));
   return failure === null ? 0 : 1;
 }
 
-async function climb(plan: EmulationPlan, options: EmulateOptions, stage: Stage): Promise<RungRecord> {
-  const { ending, logLevel, progress, random } = stage;
+async function measureSize(plan: EmulationPlan, options: EmulateOptions, setup: EmulationSetup): Promise<SweepStepRecord> {
+  const { ending, logLevel, progress, random } = setup;
   const logger = createLogger({ name: 'mesoctl-emulate', level: logLevel });
   const masters = await startMasters(options, ending);
   try {
-    const result = await Rung.run({
+    const result = await ScaleStep.run({
       ...plan,
       agents: { ...plan.agents, logger, random },
       masters,
       restMs: plan.durationMs ?? 0,
       clock: systemClock,
       signal: ending.signal,
-      onStep: (step) => progress.update(`${formatCounted(plan.agents.count, 'agent')}: ${DOING[step]}`),
+      onStep: (step) => progress.update(`${formatCounted(plan.agents.count, 'agent')}: ${STEP_LABELS[step]}`),
     });
-    return rungRecord(plan, result);
+    return sweepStepRecord(plan, result);
   } finally {
     await masters.stop();
   }

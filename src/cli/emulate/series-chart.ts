@@ -2,7 +2,7 @@
  * Renders a run as an SVG chart of memory, running tasks and launch rate over time, with a mark at each leader kill.
  */
 import { formatCount } from '../../base/text/format.js';
-import type { Moment } from '../../daemon/emulator/emulation.js';
+import type { EmulationSample } from '../../daemon/emulator/emulation.js';
 
 interface Panel {
   readonly title: string;
@@ -23,7 +23,7 @@ const COLOURS = ['#0072b2', '#d55e00', '#009e73', '#cc79a7', '#e69f00', '#56b4e9
 const GRID = '#ddd';
 
 /** Returns the SVG document. `title` is not escaped and must not contain markup. */
-export function seriesChart(title: string, moments: readonly Moment[]): string {
+export function seriesChart(title: string, moments: readonly EmulationSample[]): string {
   const panels = panelsOf(moments);
   const bottom = TOP + panels.length * (HEAD + PLOT);
   const lastMs = Math.max(1, moments.at(-1)?.atMs ?? 0);
@@ -46,7 +46,7 @@ export function seriesChart(title: string, moments: readonly Moment[]): string {
   ].join('\n');
 }
 
-function panelsOf(moments: readonly Moment[]): readonly Panel[] {
+function panelsOf(moments: readonly EmulationSample[]): readonly Panel[] {
   const memory = (moments[0]?.masters?.memoryBytes ?? []).map((_, master) =>
     moments.map(({ masters }) => (masters?.memoryBytes[master] ?? 0) / 1024 ** 2),
   );

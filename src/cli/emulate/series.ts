@@ -1,7 +1,7 @@
 /** Records the per-second samples of a run in the requested CSV file, and draws the chart at the end. */
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { MesoError, messageOf } from '../../base/error.js';
-import type { Moment } from '../../daemon/emulator/emulation.js';
+import type { EmulationSample } from '../../daemon/emulator/emulation.js';
 import { seriesChart } from './series-chart.js';
 
 interface SeriesFiles {
@@ -10,7 +10,7 @@ interface SeriesFiles {
 }
 
 /** Maximum number of chart points. Longer runs are downsampled. */
-const MOST_POINTS = 480;
+const MAX_CHART_POINTS = 480;
 const HEADS = [
   'seconds',
   'agents',
@@ -23,10 +23,10 @@ const HEADS = [
 ];
 
 /** Writes the CSV and chart files. All methods throw BAD_INPUT if a write fails. */
-export class Series {
+export class TimeSeriesWriter {
   readonly #files: SeriesFiles;
   /** Samples for the chart: one in every `#step`. */
-  #points: Moment[] = [];
+  #points: EmulationSample[] = [];
   #step = 1;
   #count = 0;
 
@@ -38,7 +38,7 @@ export class Series {
     write(files.chart, '');
   }
 
-  add(moment: Moment): void {
+  add(moment: EmulationSample): void {
     const { agents, atMs, kills, lost, masters, running, started } = moment;
     const usage = [masters?.cpuSeconds.toFixed(2), masters && Math.max(...masters.memoryBytes)];
     const cells = [
@@ -53,7 +53,7 @@ export class Series {
     ];
     write(this.#files.csv, `${cells.join(',')}\n`, appendFileSync);
     if (this.#count++ % this.#step === 0) this.#points.push(moment);
-    if (this.#points.length < MOST_POINTS) return;
+    if (this.#points.length < MAX_CHART_POINTS) return;
     this.#points = this.#points.filter((_, at) => at % 2 === 0);
     this.#step *= 2;
   }

@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
 import type { Random } from '../../base/random.js';
 import type { LogLevel } from '../../base/system/logger.js';
-import { OwnMasters } from '../../daemon/emulator/own-masters.js';
+import { SpawnedMasters } from '../../daemon/emulator/own-masters.js';
 import type { Console } from '../console.js';
-import { needLinux } from '../machine-needs.js';
+import { requireLinux } from '../machine-needs.js';
 import type { Progress } from '../progress.js';
 import type { EmulateFlags } from './emulation-plan.js';
-import { enrol } from './enrol.js';
+import { createEmulationCredentials } from './enrol.js';
 
 export interface EmulateOptions extends EmulateFlags {
   readonly json: boolean;
@@ -16,7 +16,7 @@ export interface EmulateOptions extends EmulateFlags {
   readonly debug: boolean;
 }
 
-export interface Stage {
+export interface EmulationSetup {
   readonly console: Console;
   readonly progress: Progress;
   readonly logLevel: LogLevel;
@@ -32,16 +32,16 @@ export interface Stage {
  */
 const INHERITED = ['NODE_OPTIONS', 'PATH', 'HOME', 'TZ'];
 
-export async function startMasters(options: EmulateOptions, ending: AbortController): Promise<OwnMasters> {
-  await needLinux('emulate');
+export async function startMasters(options: EmulateOptions, ending: AbortController): Promise<SpawnedMasters> {
+  await requireLinux('emulate');
   const inherited = Object.entries(process.env).filter(([name]) => INHERITED.includes(name));
-  return OwnMasters.start(
+  return SpawnedMasters.start(
     {
       count: options.masters ?? 1,
       parentDir: resolve(options['work-dir'] ?? tmpdir()),
       args: options.masterArgs,
       environment: Object.fromEntries(inherited) as Record<string, string>,
-      enrol: options.secured === true ? enrol : undefined,
+      enrol: options.secured === true ? createEmulationCredentials : undefined,
       areWeighed: options.ladder !== undefined,
       onEnded: (error) => ending.abort(error),
     },

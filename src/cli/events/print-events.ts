@@ -4,15 +4,15 @@
  */
 import { MesoError } from '../../base/error.js';
 import { formatClock, formatTime } from '../../base/text/format.js';
-import { glyphOf } from '../../views/facts/glyphs.js';
+import { severityGlyph } from '../../views/facts/glyphs.js';
 import type { EventRow } from '../../views/facts/rows.js';
-import { type EventLine, wordEvent } from '../../views/model/cluster-model.js';
-import type { WordingModel } from '../../views/model/event-words.js';
+import { type EventLine, formatEventLines } from '../../views/model/cluster-model.js';
+import type { EventFormatContext } from '../../views/model/event-words.js';
 import { Event, type Kind } from '../../wire/gen/mesoctl-api.js';
 import { encodeJson } from '../../wire/json.js';
-import type { Session } from '../cluster/session.js';
+import type { ClusterSession } from '../cluster/session.js';
 import { Interrupts } from '../interrupts.js';
-import { follow, lostText, sayListening } from '../list/follow.js';
+import { followClusterEvents, formatReconnectNotice, printListeningNotice } from '../list/follow.js';
 import { colorText } from '../severity-color.js';
 
 export type EventKind = EventRow['kind'];
@@ -40,10 +40,10 @@ const STREAM_KINDS: Readonly<Record<EventKind, { readonly told: readonly Kind[];
 };
 
 /** Protocol events that are not printed. SUBSCRIBED is printed, because it marks a gap after a lost connection. */
-const UNTOLD: ReadonlySet<Event['type']> = new Set<Event['type']>(['SNAPSHOT', 'SNAPSHOT_END', 'HEARTBEAT']);
+const HIDDEN_EVENT_TYPES: ReadonlySet<Event['type']> = new Set<Event['type']>(['SNAPSHOT', 'SNAPSHOT_END', 'HEARTBEAT']);
 
 /** Returns the exit status. */
-export async function printEvents(options: EventOptions, session: Session): Promise<number> {
+export async function printEvents(options: EventOptions, session: ClusterSession): Promise<number> {
   if (options.form === 'json' && options.filter !== '')
     throw new MesoError('BAD_INPUT', '--filter is of the worded form; JSON has fields to select by', {
       suggestions: ['mesoctl events -o json | jq \'select(.type == "TASKS_UPDATED")\''],
@@ -51,16 +51,16 @@ export async function printEvents(options: EventOptions, session: Session): Prom
   const { console } = session;
   const interrupts = new Interrupts(1);
   const enough = new AbortController();
-  const tell = options.form === 'json' ? tellWire : wordTeller(options, console.color);
+  const format = options.form === 'json' ? formatWireEvent : createEventFormatter(options, console.color);
   let lines: readonly string[] = [];
   let left = options.limit === 0 ? Number.POSITIVE_INFINITY : options.limit;
   try {
-    await follow(session, {
+    await followClusterEvents(session, {
       kinds: kindsOf(options),
       what: 'the event stream',
       signal: AbortSignal.any([interrupts.stage(0), enough.signal]),
       beforeEvent: (event, model, isLive) => {
-        lines = isLive ? tell(event, model).slice(0, left) : [];
+        lines = isLive ? format(event, model).slice(0, left) : [];
       },
       onEvent: async () => {
         left -= lines.length;
@@ -68,8 +68,8 @@ export async function printEvents(options: EventOptions, session: Session): Prom
         if (left === 0) enough.abort();
       },
       onLive: () =>
-        sayListening(console, options.kinds.length === 0 ? 'events' : `events of ${options.kinds.join(', ')}`),
-      onLost: (reason, retryInMs) => console.say(lostText(reason, retryInMs)),
+        printListeningNotice(console, options.kinds.length === 0 ? 'events' : `events of ${options.kinds.join(', ')}`),
+      onLost: (reason, retryInMs) => console.say(formatReconnectNotice(reason, retryInMs)),
     });
     return interrupts.first === undefined ? 0 : 128 + interrupts.first.signal;
   } finally {
@@ -86,24 +86,24 @@ function kindsOf({ kinds, form }: EventOptions): readonly Kind[] {
 }
 
 /** Formats one event as lines, given the model before the event is applied. */
-type Teller = (event: Event, model: WordingModel) => readonly string[];
+type EventFormatter = (event: Event, model: EventFormatContext) => readonly string[];
 
-const tellWire: Teller = (event) => (UNTOLD.has(event.type) ? [] : [encodeJson(Event, event)]);
+const formatWireEvent: EventFormatter = (event) => (HIDDEN_EVENT_TYPES.has(event.type) ? [] : [encodeJson(Event, event)]);
 
 /**
  * Returns a formatter for text output. Detail events (offers and changes without their own message) appear only if
  * their kind was requested.
  */
-export function wordTeller({ kinds, form, filter }: EventOptions, isColored: boolean): Teller {
+export function createEventFormatter({ kinds, form, filter }: EventOptions, isColored: boolean): EventFormatter {
   const fits = wordFilter(filter);
   const isWanted = ({ kind, weight, text }: EventLine) =>
     (kinds.length === 0 ? weight !== 'detail' : kinds.includes(kind)) && fits(text);
   return (event, model) =>
-    wordEvent(model, event)
+    formatEventLines(model, event)
       .filter(isWanted)
       .map(({ time, severity, text }) => {
         const at = form === 'wide' ? formatTime(time) : formatClock(time);
-        return `${at} ${colorText(`${glyphOf(severity)} ${text}`, severity, isColored)}`;
+        return `${at} ${colorText(`${severityGlyph(severity)} ${text}`, severity, isColored)}`;
       });
 }
 

@@ -6,10 +6,10 @@ import { sh } from '../../base/text/shell-word.js';
 import type { Framework, Response_Find } from '../../wire/gen/mesoctl-api.js';
 import { isTerminal } from '../../wire/task-state.js';
 import { clusterNameOf } from '../cluster/cluster-name.js';
-import { FRAMEWORK_REFERENCE, findOne, TASK_REFERENCE } from '../cluster/find-one.js';
+import { FRAMEWORK_REFERENCE, resolveReference, TASK_REFERENCE } from '../cluster/find-one.js';
 import { outcomeUnknown } from '../cluster/outcome-unknown.js';
 import { sendChange } from '../cluster/send-change.js';
-import { type Session, withinTimeout } from '../cluster/session.js';
+import { type ClusterSession, withinTimeout } from '../cluster/session.js';
 import { type ConfirmOptions, confirm } from '../confirm.js';
 
 export interface TeardownOptions extends ConfirmOptions {
@@ -30,10 +30,10 @@ interface TeardownResult {
 const TASKS_SHOWN = 10;
 
 /** Returns the exit status. */
-export async function teardownFramework(options: TeardownOptions, session: Session): Promise<number> {
+export async function teardownFramework(options: TeardownOptions, session: ClusterSession): Promise<number> {
   const { client, console } = session;
   const { framework, tasks } = await withinTimeout(session.timeoutMs, 'the framework', async (signal) => {
-    const match = await findOne(client, FRAMEWORK_REFERENCE, options.reference, { signal });
+    const match = await resolveReference(client, FRAMEWORK_REFERENCE, options.reference, { signal });
     return {
       framework: match.framework,
       tasks: await client.find(
@@ -47,7 +47,7 @@ export async function teardownFramework(options: TeardownOptions, session: Sessi
     throw new MesoError('REFUSED', `framework ${nameOf(framework)} has ended already`, {
       suggestions: [sh`mesoctl framework show ${framework.framework_id.value}`],
     });
-  if (!options.dryRun && !(await mayTearDown(framework, tasks, options, session))) return 1;
+  if (!options.dryRun && !(await confirmTeardown(framework, tasks, options, session))) return 1;
   await (options.dryRun ? checkTeardown(framework, session) : tearDown(framework, session));
   await console.print(
     options.json ? `${JSON.stringify(resultOf(framework, options), null, 2)}\n` : textOf(framework, tasks, options),
@@ -55,11 +55,11 @@ export async function teardownFramework(options: TeardownOptions, session: Sessi
   return 0;
 }
 
-async function mayTearDown(
+async function confirmTeardown(
   framework: Framework,
   tasks: Response_Find,
   options: TeardownOptions,
-  session: Session,
+  session: ClusterSession,
 ): Promise<boolean> {
   const cluster = await clusterNameOf(session);
   const count = framework.usage?.tasks ?? 0;
@@ -67,12 +67,12 @@ async function mayTearDown(
   return confirm({ text, items: liveTasks(tasks), total: count }, options, session);
 }
 
-function checkTeardown({ framework_id }: Framework, session: Session): Promise<void> {
+function checkTeardown({ framework_id }: Framework, session: ClusterSession): Promise<void> {
   const look = sh`mesoctl framework show ${framework_id.value}`;
   return sendChange({ type: 'TEARDOWN', teardown: { framework_id } }, { dryRun: true, look }, session);
 }
 
-async function tearDown({ framework_id }: Framework, { client, timeoutMs }: Session): Promise<void> {
+async function tearDown({ framework_id }: Framework, { client, timeoutMs }: ClusterSession): Promise<void> {
   try {
     await withinTimeout(timeoutMs, 'the answer to TEARDOWN', (signal) => client.teardown(framework_id, { signal }));
   } catch (error) {

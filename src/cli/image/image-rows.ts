@@ -1,10 +1,10 @@
 /** Formats the images of agents as table rows and as JSON records (docs/schemas/image-list.json). */
 import { formatAgeOf, formatBytes } from '../../base/text/format.js';
-import { type Column, foreign } from '../../views/facts/field.js';
+import { type Column, sanitizeCell } from '../../views/facts/field.js';
 import { timeRecord } from '../../views/facts/json.js';
 import type { Severity } from '../../views/facts/rows.js';
 import type * as extension from '../../wire/gen/mesoctl-agent.js';
-import { type AgentAnswer, nameOfAgent } from './ask-agents.js';
+import { type AgentCallResult, nameOfAgent } from './ask-agents.js';
 
 export interface ImageRow {
   readonly agentId: string;
@@ -27,8 +27,8 @@ export interface ImageRecord {
 const SHORT_DIGEST = /^sha256:([0-9a-f]{12}).*$/;
 
 export const IMAGE_COLUMNS: readonly Column<ImageRow>[] = [
-  column('image', 'IMAGE', 1, ({ image }) => foreign(nameOfImage(image)), { isFlexible: true, width: 12 }),
-  column('agent', 'AGENT', 1, ({ agent }) => foreign(agent), { width: 8, maxWidth: 32 }),
+  column('image', 'IMAGE', 1, ({ image }) => sanitizeCell(nameOfImage(image)), { isFlexible: true, width: 12 }),
+  column('agent', 'AGENT', 1, ({ agent }) => sanitizeCell(agent), { width: 8, maxWidth: 32 }),
   column('size', 'SIZE', 2, ({ image }) => formatBytes(Number(image.size)), { align: 'right', width: 5 }),
   column('containers', 'CONTAINERS', 3, ({ image }) => String(image.container_ids?.length ?? 0), { align: 'right' }),
   column('used', 'USED', 4, ({ image }, { now }) => formatAgeOf(image.last_used_at, now), { align: 'right' }),
@@ -37,7 +37,7 @@ export const IMAGE_COLUMNS: readonly Column<ImageRow>[] = [
 ];
 
 /** Returns one row per agent and image, sorted by image name within each agent. */
-export function imageRows(answers: readonly AgentAnswer[]): readonly ImageRow[] {
+export function imageRows(answers: readonly AgentCallResult[]): readonly ImageRow[] {
   return answers.flatMap(({ agent, response: { images = [] } }) =>
     [...images]
       .sort((a, b) => (nameOfImage(a) < nameOfImage(b) ? -1 : 1))

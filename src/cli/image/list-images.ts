@@ -1,30 +1,30 @@
 /** Implements `image list`: prints the images that agents store and the containers that use them. */
-import { plainContext } from '../../views/facts/field.js';
-import { type Session, withinTimeout } from '../cluster/session.js';
+import { plainRowContext } from '../../views/facts/field.js';
+import { type ClusterSession, withinTimeout } from '../cluster/session.js';
 import { chooseColumns, type ListFlags } from '../list/list-options.js';
 import { ListTable } from '../list/list-table.js';
-import { formatDocument, type OutputForm, outputFormOf } from '../output-form.js';
-import { askAgents, findAgents } from './ask-agents.js';
+import { formatDocument, type OutputFormat, outputFormatOf } from '../output-form.js';
+import { callAgents, findAgents } from './ask-agents.js';
 import { IMAGE_COLUMNS, type ImageRow, imageRecords, imageRows } from './image-rows.js';
 
 export type ImageListFlags = Pick<ListFlags, 'json' | 'columns' | 'no-header'> & {
   readonly agent?: readonly string[] | undefined;
-  readonly output?: Exclude<OutputForm, 'wide'> | undefined;
+  readonly output?: Exclude<OutputFormat, 'wide'> | undefined;
 };
 
-export async function listImages(flags: ImageListFlags, session: Session): Promise<void> {
+export async function listImages(flags: ImageListFlags, session: ClusterSession): Promise<void> {
   const agents = await findAgents(flags.agent ?? [], session);
   const answers = await withinTimeout(session.timeoutMs, 'the list of images', (signal) =>
-    askAgents(agents, { type: 'LIST_IMAGES' }, session, signal),
+    callAgents(agents, { type: 'LIST_IMAGES' }, session, signal),
   );
   const rows = imageRows(answers);
   if (rows.length === 0) session.console.say('No images: agents pull them for the tasks that name them.');
   await printImages(rows, flags, session);
 }
 
-export async function printImages(rows: readonly ImageRow[], flags: ImageListFlags, session: Session): Promise<void> {
+export async function printImages(rows: readonly ImageRow[], flags: ImageListFlags, session: ClusterSession): Promise<void> {
   const { console, nowMs } = session;
-  const form = outputFormOf(flags);
+  const form = outputFormatOf(flags);
   const columns = chooseColumns(flags.columns, form, IMAGE_COLUMNS);
   if (form === 'json' || form === 'yaml') return console.print(await formatDocument(form, imageRecords(rows)));
   if (rows.length === 0) return;
@@ -32,7 +32,7 @@ export async function printImages(rows: readonly ImageRow[], flags: ImageListFla
     const names = new Set(rows.flatMap(({ image: { digest, names = [] } }) => (names.length === 0 ? [digest] : names)));
     return console.print(`${[...names].join('\n')}\n`);
   }
-  const context = plainContext(nowMs() / 1000);
+  const context = plainRowContext(nowMs() / 1000);
   const available = flags.columns === undefined ? console.columns : undefined;
   const table = new ListTable(rows, context, { columns, available, color: console.color });
   const lines = [...(flags['no-header'] ? [] : [table.header()]), ...rows.map((row) => table.line(row, context))];

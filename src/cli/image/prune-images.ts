@@ -1,7 +1,7 @@
 /** Implements `image prune`: deletes images that no container uses. */
 import { formatCounted } from '../../base/text/format.js';
-import { type Session, withinTimeout } from '../cluster/session.js';
-import { askAgents, findAgents } from './ask-agents.js';
+import { type ClusterSession, withinTimeout } from '../cluster/session.js';
+import { callAgents, findAgents } from './ask-agents.js';
 import { imageRows } from './image-rows.js';
 import { type ImageListFlags, printImages } from './list-images.js';
 
@@ -9,11 +9,11 @@ export interface PruneFlags extends ImageListFlags {
   readonly keep?: readonly string[] | undefined;
 }
 
-export async function pruneImages(flags: PruneFlags, session: Session): Promise<void> {
+export async function pruneImages(flags: PruneFlags, session: ClusterSession): Promise<void> {
   const agents = await findAgents(flags.agent ?? [], session);
   const excluded_names = [...(flags.keep ?? [])];
   const answers = await withinTimeout(session.timeoutMs, 'the end of it', (signal) =>
-    askAgents(agents, { type: 'PRUNE_IMAGES', prune_images: { excluded_names } }, session, signal),
+    callAgents(agents, { type: 'PRUNE_IMAGES', prune_images: { excluded_names } }, session, signal),
   );
   const rows = imageRows(answers);
   session.console.say(rows.length === 0 ? 'Nothing to remove.' : `Removed ${formatCounted(rows.length, 'image')}:`);

@@ -3,10 +3,10 @@ import { MesoError, messageOf } from '../../base/error.js';
 import { formatBytes, formatCounted, formatPercent } from '../../base/text/format.js';
 import { parseImageReference } from '../../runtime/provision/reference.js';
 import type { Agent } from '../../wire/gen/mesoctl-api.js';
-import { type Session, withinTimeout } from '../cluster/session.js';
+import { type ClusterSession, withinTimeout } from '../cluster/session.js';
 import { readFlagFile } from '../flag-file.js';
 import { Progress } from '../progress.js';
-import { askAgent, askAgents, findAgents } from './ask-agents.js';
+import { callAgent, callAgents, findAgents } from './ask-agents.js';
 import { imageRows } from './image-rows.js';
 import { type ImageListFlags, printImages } from './list-images.js';
 
@@ -14,9 +14,9 @@ export interface PullFlags extends ImageListFlags {
   readonly 'secret-file'?: string | undefined;
 }
 
-const LOOK_EVERY_MS = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 
-export async function pullImage(name: string, flags: PullFlags, session: Session): Promise<void> {
+export async function pullImage(name: string, flags: PullFlags, session: ClusterSession): Promise<void> {
   checkName(name);
   const secretFile = flags['secret-file'];
   const docker_config = secretFile === undefined ? undefined : Buffer.from(readFlagFile('--secret-file', secretFile));
@@ -27,10 +27,10 @@ export async function pullImage(name: string, flags: PullFlags, session: Session
     `Pulling ${name} on ${formatCounted(agents.length, 'agent')}`,
     session.nowMs,
   );
-  const watch = setInterval(() => void tellProgress(session.client, agents, name, progress), LOOK_EVERY_MS);
+  const watch = setInterval(() => void updateProgress(session.client, agents, name, progress), POLL_INTERVAL_MS);
   try {
     const answers = await withinTimeout(session.timeoutMs, `the image ${name}`, (signal) =>
-      askAgents(agents, { type: 'PULL_IMAGE', pull_image: { name, docker_config } }, session, signal),
+      callAgents(agents, { type: 'PULL_IMAGE', pull_image: { name, docker_config } }, session, signal),
     );
     progress.end();
     await printImages(imageRows(answers), flags, session);
@@ -46,18 +46,18 @@ export async function pullImage(name: string, flags: PullFlags, session: Session
 }
 
 /** Shows the download progress of the first agent, as a sample of all. */
-async function tellProgress(
-  cluster: Session['client'],
+async function updateProgress(
+  cluster: ClusterSession['client'],
   [agent]: readonly Agent[],
   name: string,
   progress: Progress,
 ): Promise<void> {
   if (agent === undefined) return;
-  const { pulls = [] } = await askAgent(
+  const { pulls = [] } = await callAgent(
     cluster,
     agent,
     { type: 'LIST_IMAGES' },
-    AbortSignal.timeout(LOOK_EVERY_MS),
+    AbortSignal.timeout(POLL_INTERVAL_MS),
   ).catch(() => ({ pulls: [] }));
   const pull = pulls.find((one) => one.name === name);
   if (pull === undefined) return;

@@ -4,16 +4,16 @@
  */
 import { MesoError } from '../../base/error.js';
 import { absoluteId } from '../../services/spec/app-id.js';
-import { appShape } from '../../services/spec/app-shape.js';
+import { appSchemas } from '../../services/spec/app-shape.js';
 import { withMetronomeDialect } from '../../services/spec/metronome-job.js';
-import { podShape } from '../../services/spec/pod-shape.js';
+import { podSchemas } from '../../services/spec/pod-shape.js';
 import { lenient } from '../../services/spec/shape.js';
 import { withoutStatusKeys } from '../../services/spec/status-keys.js';
 import { isEmpty } from '../../services/spec/warnings.js';
 
 export type Json = Readonly<Record<string, unknown>>;
 
-export type Found =
+export type ImportedDefinition =
   /** An app or pod. `ignored` lists the keys that mesoctl does not recognize. */
   | {
       readonly kind: 'app' | 'pod';
@@ -30,30 +30,30 @@ export type Found =
     }
   | { readonly kind: 'job'; readonly id: string; readonly json: Json };
 
-const TOLD_OF_JOBS = new Set(['activeRuns', 'history', 'historySummary']);
-const KNOWN = { app: new Set(Object.keys(appShape(lenient).app)), pod: new Set(Object.keys(podShape(lenient))) };
+const JOB_STATUS_KEYS = new Set(['activeRuns', 'history', 'historySummary']);
+const KNOWN = { app: new Set(Object.keys(appSchemas(lenient).app)), pod: new Set(Object.keys(podSchemas(lenient))) };
 const MAX_DEPTH = 50;
 
 /**
  * Returns all definitions in `document`. Throws BAD_INPUT, naming the source `name`, if it is not a recognized
  * response.
  */
-export function findDefinitions(document: unknown, name: string): readonly Found[] {
-  const found: Found[] = [];
+export function extractDefinitions(document: unknown, name: string): readonly ImportedDefinition[] {
+  const found: ImportedDefinition[] = [];
   read(document, { base: '/', enforceRole: false, depth: 0, name, found });
   return found;
 }
 
-interface Surroundings {
+interface TraversalContext {
   readonly base: string;
   /** Inherited from the top-level group. */
   readonly enforceRole: boolean;
   readonly depth: number;
   readonly name: string;
-  readonly found: Found[];
+  readonly found: ImportedDefinition[];
 }
 
-function read(value: unknown, at: Surroundings): void {
+function read(value: unknown, at: TraversalContext): void {
   if (Array.isArray(value)) {
     for (const one of value) read(one, at);
     return;
@@ -72,11 +72,11 @@ function read(value: unknown, at: Surroundings): void {
     );
   else if ('containers' in value) at.found.push(appOf('pod', without(value, new Set(['version'])), at));
   else if ('run' in value)
-    at.found.push({ kind: 'job', id: value.id, json: withMetronomeDialect(without(value, TOLD_OF_JOBS)) });
-  else at.found.push(appOf('app', withoutOldTwins(withoutStatusKeys(value)), at));
+    at.found.push({ kind: 'job', id: value.id, json: withMetronomeDialect(without(value, JOB_STATUS_KEYS)) });
+  else at.found.push(appOf('app', withoutLegacyDuplicates(withoutStatusKeys(value)), at));
 }
 
-function readGroup({ apps, dependencies, enforceRole, groups, id, pods }: Json, at: Surroundings): void {
+function readGroup({ apps, dependencies, enforceRole, groups, id, pods }: Json, at: TraversalContext): void {
   const group = typeof id === 'string' ? absoluteId(id, at.base) : at.base;
   const needed = Array.isArray(dependencies) ? dependencies.map((one) => absoluteId(String(one), group)) : [];
   const enforces = enforceRole === true;
@@ -86,7 +86,7 @@ function readGroup({ apps, dependencies, enforceRole, groups, id, pods }: Json, 
   for (const list of [apps, pods, groups]) if (Array.isArray(list)) read(list, below);
 }
 
-function appOf(kind: 'app' | 'pod', json: Json, { base, enforceRole }: Surroundings): Found {
+function appOf(kind: 'app' | 'pod', json: Json, { base, enforceRole }: TraversalContext): ImportedDefinition {
   const id = absoluteId(String(json.id), base);
   const ignored = Object.keys(json).filter((key) => !KNOWN[kind].has(key) && !isEmpty(json[key]));
   const kept = Object.fromEntries(Object.entries(json).filter(([key]) => KNOWN[kind].has(key)));
@@ -97,7 +97,7 @@ function appOf(kind: 'app' | 'pod', json: Json, { base, enforceRole }: Surroundi
  * Removes legacy duplicates. Up to 1.4, Marathon reports some fields under both their old and new keys, and container
  * service ports a third time.
  */
-function withoutOldTwins(app: Json): Json {
+function withoutLegacyDuplicates(app: Json): Json {
   const { container, fetch, ipAddress, networks, portDefinitions, ports, uris, ...others } = app;
   const docker = isObject(container) && isObject(container.docker) ? container.docker : {};
   const modes = Array.isArray(networks) ? networks.map((network: Json) => network.mode) : [docker.network];

@@ -6,12 +6,12 @@ import { MesoError } from '../../base/error.js';
 import { formatCounted } from '../../base/text/format.js';
 import { sanitize } from '../../views/text/width.js';
 import { nameOfApp } from '../app/app-name.js';
-import { timeoutFrom } from '../client-flags.js';
+import { parseTimeoutFlag } from '../client-flags.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ServicesSession, type ServicesSessionFlags, withServices } from '../services/services-session.js';
-import { findDefinitions } from './found-definitions.js';
-import { type ImportItem, planOf } from './import-plan.js';
-import { readSource } from './marathon-source.js';
+import { extractDefinitions } from './found-definitions.js';
+import { type ImportItem, planImport } from './import-plan.js';
+import { readMarathonSource } from './marathon-source.js';
 
 export interface ImportFlags extends ServicesSessionFlags {
   readonly 'dry-run': boolean;
@@ -25,11 +25,11 @@ const INCOMPLETE = 6;
 
 /** Returns the exit status. */
 export async function importApps(from: string, flags: ImportFlags): Promise<number> {
-  const timeoutMs = timeoutFrom(flags.timeout);
+  const timeoutMs = parseTimeoutFlag(flags.timeout);
   const { documents, name, warnings } = await withinTimeout(timeoutMs, 'the definitions', (signal) =>
-    readSource(from, { passwordFile: flags['password-file'], signal }),
+    readMarathonSource(from, { passwordFile: flags['password-file'], signal }),
   );
-  const found = documents.flatMap((document) => findDefinitions(document, name));
+  const found = documents.flatMap((document) => extractDefinitions(document, name));
   if (found.length === 0) throw new MesoError('NOT_FOUND', [`${name} has no apps and no jobs`, ...warnings].join('. '));
   return withServices(flags, async (session) => {
     const { console, services } = session;
@@ -42,7 +42,7 @@ export async function importApps(from: string, flags: ImportFlags): Promise<numb
       defaults: await services.accountDefaults(signal),
       nowMs: session.nowMs(),
     }));
-    const items = found.map((one) => planOf(one, present));
+    const items = found.map((one) => planImport(one, present));
     const due = items.filter(({ fate }) => fate === 'new' || (fate === 'differs' && flags.force));
     if (!flags.json) await console.print(items.map((item) => `${lineOf(item, flags)}\n`).join(''));
     await send(due, session, { force: flags.force, isDryRun: flags['dry-run'], timeoutMs });

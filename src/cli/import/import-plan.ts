@@ -3,25 +3,25 @@
  * module is pure.
  */
 
-import { isSame } from '../../services/core/configuration.js';
+import { isDeepEqual } from '../../services/core/configuration.js';
 import type { AppReport, JobReport } from '../../services/http/reports.js';
-import { engineText } from '../../services/placement/engine-needs.js';
+import { describeDockerEngineRequirement } from '../../services/placement/engine-needs.js';
 import type { AccountDefaults } from '../../services/spec/account-defaults.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
 import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
 import { hasDockerSemantics, type ImageWorkload } from '../../services/spec/image-semantics.js';
 import { jobWarnings } from '../../services/spec/job-warnings.js';
-import type { GroupNote } from '../../services/spec/read-group.js';
+import type { GroupSettings } from '../../services/spec/read-group.js';
 import { readAppOrPod } from '../../services/spec/read-pod.js';
 import { isSpecErrors, type SpecErrors } from '../../services/spec/spec-errors.js';
 import { formatWarning, type OnWarnings } from '../../services/spec/warnings.js';
 import { describeChange } from '../app/describe-change.js';
-import { keptJob } from '../job/kept-job.js';
-import type { Found, Json } from './found-definitions.js';
+import { normalizeJobDefinition } from '../job/kept-job.js';
+import type { ImportedDefinition, Json } from './found-definitions.js';
 
-export interface Present {
+export interface ExistingDefinitions {
   readonly apps: readonly AppReport[];
-  readonly groups: readonly GroupNote[];
+  readonly groups: readonly GroupSettings[];
   readonly jobs: readonly JobReport[];
   /** The Unix user for definitions that specify none. */
   readonly defaultUser: string;
@@ -29,7 +29,7 @@ export interface Present {
   readonly nowMs: number;
 }
 
-export type Fate =
+export type ImportStatus =
   | 'new'
   /** An identical definition already exists. */
   | 'same'
@@ -38,9 +38,9 @@ export type Fate =
   | 'impossible';
 
 export interface ImportItem {
-  readonly kind: Found['kind'];
+  readonly kind: ImportedDefinition['kind'];
   readonly id: string;
-  readonly fate: Fate;
+  readonly fate: ImportStatus;
   /** Description of the change, or the reason why the import is impossible. */
   readonly text: string;
   /** Notes on requirements and on omitted fields. */
@@ -49,7 +49,7 @@ export interface ImportItem {
   readonly json: Json;
 }
 
-export function planOf(found: Found, present: Present): ImportItem {
+export function planImport(found: ImportedDefinition, present: ExistingDefinitions): ImportItem {
   switch (found.kind) {
     case 'app':
     case 'pod':
@@ -61,11 +61,11 @@ export function planOf(found: Found, present: Present): ImportItem {
   }
 }
 
-type FoundOf<Kind extends Found['kind']> = Extract<Found, { readonly kind: Kind }>;
+type DefinitionOf<Kind extends ImportedDefinition['kind']> = Extract<ImportedDefinition, { readonly kind: Kind }>;
 
 function planApp(
-  { enforceRole, id, ignored, json, kind }: FoundOf<'app' | 'pod'>,
-  { apps, defaults, defaultUser }: Present,
+  { enforceRole, id, ignored, json, kind }: DefinitionOf<'app' | 'pod'>,
+  { apps, defaults, defaultUser }: ExistingDefinitions,
 ): ImportItem {
   const before = apps.find((app) => app.id === id && app.state !== 'deleting');
   let warnings: readonly string[] = [];
@@ -89,7 +89,7 @@ function planApp(
 
 function needsOf(spec: AppSpec): readonly string[] {
   const { container, networks } = spec;
-  const engine = engineText(spec);
+  const engine = describeDockerEngineRequirement(spec);
   const names = networks.flatMap(({ mode, name }) => (mode === 'container' && name !== undefined ? [name] : []));
   return [
     ...(engine === undefined ? [] : [`its ${engine}`]),
@@ -101,17 +101,17 @@ function needsOf(spec: AppSpec): readonly string[] {
 /** With Mesos semantics, the agent's own containerizer ignores the image's USER. */
 function userNotes(spec: ImageWorkload, defaultUser: string): readonly string[] {
   const { container, user } = spec;
-  const hasImageUser = hasDockerSemantics(spec) || engineText(spec) !== undefined;
+  const hasImageUser = hasDockerSemantics(spec) || describeDockerEngineRequirement(spec) !== undefined;
   if (user !== undefined || defaultUser === 'root' || container?.docker === undefined || hasImageUser) return [];
   const where = container.type === 'DOCKER' ? ' on agents without a Docker engine' : '';
   return [`runs as ${defaultUser}${where}: if its image needs root, give it "user: root"`];
 }
 
-function planGroup({ dependencies, enforceRole, id, kind }: FoundOf<'group'>, { groups }: Present): ImportItem {
+function planGroup({ dependencies, enforceRole, id, kind }: DefinitionOf<'group'>, { groups }: ExistingDefinitions): ImportItem {
   const before = groups.find((group) => group.id === id);
   const json = { dependencies, enforceRole };
   const isThere = before !== undefined && (before.dependencies.length > 0 || before.enforceRole);
-  const isEqual = isThere && isSame({ dependencies: before.dependencies, enforceRole: before.enforceRole }, json);
+  const isEqual = isThere && isDeepEqual({ dependencies: before.dependencies, enforceRole: before.enforceRole }, json);
   const words = [
     ...(dependencies.length === 0 ? [] : [`needs ${dependencies.join(', ')}`]),
     ...(enforceRole ? ['gives its apps its role'] : []),
@@ -120,13 +120,13 @@ function planGroup({ dependencies, enforceRole, id, kind }: FoundOf<'group'>, { 
   return { kind, id, fate, text: isEqual ? 'nothing changes.' : `${words.join(', ')}.`, notes: [], json };
 }
 
-function planJob({ id, json, kind }: FoundOf<'job'>, { defaults, defaultUser, jobs, nowMs }: Present): ImportItem {
+function planJob({ id, json, kind }: DefinitionOf<'job'>, { defaults, defaultUser, jobs, nowMs }: ExistingDefinitions): ImportItem {
   const before = jobs.find((job) => job.spec.id === id);
-  const spec = keptJob(json, nowMs, { before: before?.spec, defaults });
+  const spec = normalizeJobDefinition(json, nowMs, { before: before?.spec, defaults });
   if (isSpecErrors(spec)) return impossible({ kind, id }, spec);
   const notes = [...userNotes(spec.run, defaultUser), ...jobWarnings(json, spec).map(formatWarning)];
   if (before === undefined) return { kind, id, fate: 'new', text: 'new.', notes, json };
-  const isEqual = isSame(before.spec, spec);
+  const isEqual = isDeepEqual(before.spec, spec);
   return {
     kind,
     id,

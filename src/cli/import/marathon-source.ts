@@ -23,8 +23,8 @@ const PATHS = ['/v2/groups', '/v1/jobs?embed=schedules'] as const;
 const UNKNOWN_PATH = 'URI not found';
 
 /** Reads `source`, which is an http:// or https:// URL, a file, or `-` for stdin. */
-export async function readSource(source: string, options: SourceOptions): Promise<MarathonSource> {
-  if (/^https?:\/\//i.test(source)) return askServer(source, options);
+export async function readMarathonSource(source: string, options: SourceOptions): Promise<MarathonSource> {
+  if (/^https?:\/\//i.test(source)) return readFromServer(source, options);
   if (options.passwordFile !== undefined)
     throw new MesoError('BAD_INPUT', '--password-file goes with an address: http://USER@HOST:PORT');
   if (/^[^/\s]+:\d+$/.test(source))
@@ -33,7 +33,7 @@ export async function readSource(source: string, options: SourceOptions): Promis
   return { name, documents: [parsed(await readFlagInput('SOURCE', source), name)], warnings: [] };
 }
 
-async function askServer(source: string, { passwordFile, signal }: SourceOptions): Promise<MarathonSource> {
+async function readFromServer(source: string, { passwordFile, signal }: SourceOptions): Promise<MarathonSource> {
   if (!URL.canParse(source)) throw new MesoError('BAD_INPUT', 'SOURCE is no address: write http://HOST:PORT');
   const url = new URL(source);
   const authorization = await authorizationOf(url, passwordFile);
@@ -80,7 +80,7 @@ async function get(url: string, authorization: string | undefined, signal: Abort
     const cause = (error as Error).cause ?? error;
     throw new MesoError('CONNECTION_LOST', `${url} does not answer: ${messageOf(cause)}`, {
       cause: error,
-      suggestions: isOfTrust(cause) ? ['NODE_EXTRA_CA_CERTS=ca.pem mesoctl app import ...'] : [],
+      suggestions: isCertificateError(cause) ? ['NODE_EXTRA_CA_CERTS=ca.pem mesoctl app import ...'] : [],
     });
   }
 }
@@ -103,7 +103,7 @@ async function textOf({ body }: Response, url: string): Promise<string> {
   return Buffer.concat(parts).toString('utf8');
 }
 
-function isOfTrust(cause: unknown): boolean {
+function isCertificateError(cause: unknown): boolean {
   return /CERT|SELF_SIGNED|ISSUER/.test(String((cause as NodeJS.ErrnoException).code));
 }
 

@@ -1,6 +1,6 @@
 /** Submits the jobs in the files of `app deploy`. Unlike apps, they have no deployment to wait for. */
 import { MesoError } from '../../base/error.js';
-import { isSame } from '../../services/core/configuration.js';
+import { isDeepEqual } from '../../services/core/configuration.js';
 import { nextDueOf } from '../../services/jobs/due-times.js';
 import { nextDue } from '../../services/jobs/schedule/next-due.js';
 import type { AccountDefaults } from '../../services/spec/account-defaults.js';
@@ -11,7 +11,7 @@ import { dueTimeText } from '../../views/facts/job.js';
 import type { FoundDefinition } from '../app/definition-files.js';
 import { withinTimeout } from '../cluster/session.js';
 import type { ServicesSession } from '../services/services-session.js';
-import { keptJob } from './kept-job.js';
+import { normalizeJobDefinition } from './kept-job.js';
 
 export async function deployJobs(
   found: readonly FoundDefinition[],
@@ -25,14 +25,14 @@ export async function deployJobs(
     file,
   } of found) {
     const known = await ask((signal) => services.job(id, signal));
-    const spec = keptJob(json, nowMs(), { before: known?.spec, defaults });
+    const spec = normalizeJobDefinition(json, nowMs(), { before: known?.spec, defaults });
     if (isSpecErrors(spec))
       throw new MesoError('BAD_INPUT', `${file}: ${id}: ${spec.faults.map(({ why }) => why).join('; ')}`);
     for (const warning of jobWarnings(json, spec)) console.say(`warning: ${file}: ${id}: ${formatWarning(warning)}`);
     jobs.push({ id, json, known, spec });
   }
   for (const { id, json, known, spec } of jobs) {
-    const hasChanged = known === undefined || !isSame(known.spec, spec);
+    const hasChanged = known === undefined || !isDeepEqual(known.spec, spec);
     const what = known === undefined ? 'new job' : hasChanged ? 'changed job' : 'nothing changes';
     if (isDry && hasChanged) await ask((signal) => services.checkJob(id, json, signal));
     const report = isDry || !hasChanged ? known : await ask((signal) => services.putJob(id, json, signal));

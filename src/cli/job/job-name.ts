@@ -5,7 +5,7 @@ import { findNearest } from '../../base/text/nearest.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { JobReport } from '../../services/http/reports.js';
 import type { Run } from '../../services/jobs/protocol.js';
-import { JOB_ID_RULE, SEGMENT } from '../../services/spec/app-id.js';
+import { JOB_ID_RULE, ID_SEGMENT_PATTERN } from '../../services/spec/app-id.js';
 
 /** Throws NOT_FOUND. */
 export function findJob<Found extends { readonly spec: { readonly id: string } }>(
@@ -24,7 +24,7 @@ export function findJob<Found extends { readonly spec: { readonly id: string } }
 
 /** Validates the ID of a job that may be created. A slash would change the API path. Throws BAD_INPUT. */
 export function checkJobId(id: string): void {
-  if (!SEGMENT.test(id)) throw new MesoError('BAD_INPUT', `"${id}": ${JOB_ID_RULE}`);
+  if (!ID_SEGMENT_PATTERN.test(id)) throw new MesoError('BAD_INPUT', `"${id}": ${JOB_ID_RULE}`);
 }
 
 /** Parses JOB or JOB/RUN. Throws BAD_INPUT. */

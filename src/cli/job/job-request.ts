@@ -1,7 +1,7 @@
 /** Converts the flags of `job run` and `job schedule` into a job definition. */
 import { ROOT_USER } from '../../services/spec/image-semantics.js';
-import { appOf } from '../app/app-request.js';
-import { badFlag } from '../bad-flag.js';
+import { buildAppDefinition } from '../app/app-request.js';
+import { invalidFlagError } from '../bad-flag.js';
 import { parseImageOptions } from '../launch/image-request.js';
 import type { TaskRequestInput } from '../launch/task-request.js';
 import { volumeNameOf } from '../launch/task-volume.js';
@@ -13,18 +13,18 @@ export interface JobInput extends TaskRequestInput {
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** Resources that `runOf` fills with defaults if no flag sets them. */
+/** Resources that `buildJobRunSpec` fills with defaults if no flag sets them. */
 const AMOUNTS = ['cpus', 'mem', 'disk', 'gpus'] as const;
 
 /** Builds the `run` section of a job. Throws BAD_INPUT that names the flag. */
-export function runOf({ killAfter, retries, ...input }: JobInput, env: NodeJS.ProcessEnv): Json {
+export function buildJobRunSpec({ killAfter, retries, ...input }: JobInput, env: NodeJS.ProcessEnv): Json {
   if (input.volumes?.some((text) => volumeNameOf(text) !== undefined))
-    throw badFlag('--volume', 'a job cannot have a persistent volume: mount an absolute path of the agent instead');
-  const app = appOf('/job', input, env);
+    throw invalidFlagError('--volume', 'a job cannot have a persistent volume: mount an absolute path of the agent instead');
+  const app = buildAppDefinition('/job', input, env);
   const { container, fetch, healthChecks: _checks, id: _id, portDefinitions: _ports, ...run } = app;
   const { docker, type, volumes } = (container ?? {}) as { docker?: Json; type?: string; volumes?: readonly Json[] };
   if (type !== 'DOCKER' && (input.dockerParams ?? []).length > 0)
-    throw badFlag('--docker-param', 'a job stores it only in a container of type DOCKER: add --runtime docker');
+    throw invalidFlagError('--docker-param', 'a job stores it only in a container of type DOCKER: add --runtime docker');
   return {
     ...run,
     artifacts: fetch,
@@ -44,22 +44,22 @@ export function runOf({ killAfter, retries, ...input }: JobInput, env: NodeJS.Pr
  * Applies the flags to an existing `run` section from `writeJob`, keeping its other fields. Throws BAD_INPUT that names
  * the flag.
  */
-export function runWith(run: Json, input: JobInput, ownEnv: NodeJS.ProcessEnv): Json {
+export function updateJobRunSpec(run: Json, input: JobInput, ownEnv: NodeJS.ProcessEnv): Json {
   const hasWords = input.words.length > 0;
   // Flags such as --workdir are valid only with an image, which may be the stored one.
   const stored = run as { docker?: { image: string }; ucr?: { image: { id: string } }; hostUser?: string };
   const image = input.image ?? stored.docker?.image ?? stored.ucr?.image.id;
   if (input.image === undefined && (input.runtime !== undefined || input.mustPull === true))
-    throw badFlag(input.runtime === undefined ? '--pull' : '--runtime', 'give --image as well');
+    throw invalidFlagError(input.runtime === undefined ? '--pull' : '--runtime', 'give --image as well');
   if (input.runtime === 'docker' && (input.hostUser ?? stored.hostUser ?? ROOT_USER) !== ROOT_USER)
-    throw badFlag(
+    throw invalidFlagError(
       '--runtime',
       'a Docker engine needs the host user root: set --host-user root, or leave out --runtime',
     );
   // A stored image keeps its semantics, and Mesos semantics allow no host user.
   const keepsHostUser =
     (stored.docker ?? stored.ucr) !== undefined && (input.hostUser ?? input.imageSemantics) === undefined;
-  const { args, cmd, docker, env, hostUser, ucr, ...others } = runOf(
+  const { args, cmd, docker, env, hostUser, ucr, ...others } = buildJobRunSpec(
     { ...input, image, words: hasWords ? input.words : ['true'] },
     ownEnv,
   );
@@ -76,7 +76,7 @@ export function runWith(run: Json, input: JobInput, ownEnv: NodeJS.ProcessEnv): 
 }
 
 /** Returns the arguments for one run of an existing job. A single word with whitespace runs under `/bin/sh`. */
-export function argsOf(words: readonly string[]): readonly string[] {
+export function jobRunArgs(words: readonly string[]): readonly string[] {
   const [first = ''] = words;
   return words.length === 1 && /\s/.test(first) ? ['/bin/sh', '-c', first] : words;
 }

@@ -3,7 +3,7 @@ import { formatAge, formatAgeOf, formatSpan } from '../../base/text/format.js';
 import type { JobReport } from '../../services/http/reports.js';
 import type { Run, RunState } from '../../services/jobs/protocol.js';
 import type { Column } from '../../views/facts/field.js';
-import { foreign } from '../../views/facts/field.js';
+import { sanitizeCell } from '../../views/facts/field.js';
 import { compareJobs, scheduleText, severityOfRun } from '../../views/facts/job.js';
 import type { Severity } from '../../views/facts/rows.js';
 
@@ -13,7 +13,7 @@ export interface JobRow {
 }
 
 /** Phrases for terminal run states, which follow the name of a job or run. */
-export const END_WORDS: Readonly<Partial<Record<RunState, string>>> = {
+export const RUN_OUTCOME_PHRASES: Readonly<Partial<Record<RunState, string>>> = {
   succeeded: 'succeeded',
   failed: 'failed',
   'timed-out': 'took too long and was ended',
@@ -28,7 +28,7 @@ export function jobRows(reports: readonly JobReport[]): readonly JobRow[] {
 }
 
 export const JOB_COLUMNS: readonly Column<JobRow>[] = [
-  column('job', 'JOB', 1, ({ spec }) => foreign(spec.id), { isFlexible: true, maxWidth: 60 }),
+  column('job', 'JOB', 1, ({ spec }) => sanitizeCell(spec.id), { isFlexible: true, maxWidth: 60 }),
   column('last', 'LAST RUN', 1, ({ runs: [run] }) => run?.state ?? '-', { isState: true }),
   {
     ...column('ended', 'AGE', 3, () => ''),
@@ -43,7 +43,7 @@ export const JOB_COLUMNS: readonly Column<JobRow>[] = [
     text: ({ report }, { now }) =>
       report.nextDueAt === undefined ? '-' : formatAge(Math.max(0, report.nextDueAt / 1000 - now)),
   },
-  column('schedule', 'SCHEDULE', 4, ({ spec }) => foreign(scheduleText(spec.schedules))),
+  column('schedule', 'SCHEDULE', 4, ({ spec }) => sanitizeCell(scheduleText(spec.schedules))),
 ];
 
 function column(
@@ -61,7 +61,7 @@ function ageOf(run: Run | undefined, now: number): string {
 }
 
 /** Formats a run's duration, such as `4s`, or `-` if it never started. */
-export function spanOf({ endedAt, startedAt }: Run, nowMs: number): string {
+export function formatRunDuration({ endedAt, startedAt }: Run, nowMs: number): string {
   return startedAt === undefined ? '-' : formatSpan((endedAt ?? nowMs) - startedAt);
 }
 

@@ -7,9 +7,9 @@ import { readSchedules } from '../../services/jobs/schedule/read-schedules.js';
 import type { AccountDefaults } from '../../services/spec/account-defaults.js';
 import { readJob } from '../../services/spec/read-job.js';
 import { isSpecErrors, type SpecErrors } from '../../services/spec/spec-errors.js';
-import { keptOfJob } from '../../services/spec/write-job.js';
+import { preserveJobExtensions } from '../../services/spec/write-job.js';
 
-export function keptJob(
+export function normalizeJobDefinition(
   json: unknown,
   nowMs: number,
   { before, defaults }: { readonly before?: JobSpec | undefined; readonly defaults?: AccountDefaults | undefined } = {},
@@ -19,5 +19,5 @@ export function keptJob(
   const schedules = readSchedules(spec.schedules, nowMs, before?.schedules);
   return isSpecErrors(schedules)
     ? schedules
-    : { ...(before === undefined ? spec : keptOfJob(spec, before, json)), schedules };
+    : { ...(before === undefined ? spec : preserveJobExtensions(spec, before, json)), schedules };
 }

@@ -6,26 +6,26 @@
 import { MesoError, messageOf } from '../../base/error.js';
 import { formatSpan } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import { timerDelay } from '../../base/timer-delay.js';
+import { clampTimerDelay } from '../../base/timer-delay.js';
 import type { JobReport } from '../../services/http/reports.js';
 import type { Run } from '../../services/jobs/protocol.js';
-import { isOver } from '../../services/jobs/run.js';
-import { isLive, runToRetry } from '../../views/facts/job.js';
+import { isRunFinished } from '../../services/jobs/run.js';
+import { isRunActive, runToRetry } from '../../views/facts/job.js';
 import { checkFlag } from '../bad-flag.js';
 import { withinTimeout } from '../cluster/session.js';
 import { Interrupts } from '../interrupts.js';
 import { parseEnvironment } from '../launch/task-request.js';
 import { incompleteTaskOutput } from '../lost-output.js';
-import { sentence } from '../services/plain-cause.js';
+import { simplifyFailureMessage } from '../services/plain-cause.js';
 import { type ServicesSession, type ServicesSessionFlags, withServices } from '../services/services-session.js';
 import { ServicesWatch } from '../services/services-watch.js';
 import { openOutput } from '../task/output.js';
 import { type LogTarget, readLogs } from '../task/task-logs.js';
 import { checkJobId, findRun, splitTarget } from './job-name.js';
-import { argsOf, type JobInput, runOf } from './job-request.js';
-import { END_WORDS, runRecord } from './job-rows.js';
+import { jobRunArgs, type JobInput, buildJobRunSpec } from './job-request.js';
+import { RUN_OUTCOME_PHRASES, runRecord } from './job-rows.js';
 import { remedyForRun } from './run-remedy.js';
-import { jobOf } from './show-job.js';
+import { fetchJob } from './show-job.js';
 
 export interface JobRunFlags extends ServicesSessionFlags {
   readonly detach: boolean;
@@ -49,11 +49,11 @@ export function runJob(id: string, input: JobInput, given: readonly string[], fl
       });
     return followNewRun(session, flags, async () => {
       if (known === undefined)
-        await ask((signal) => services.putJob(id, { id, run: runOf(input, process.env) }, signal));
+        await ask((signal) => services.putJob(id, { id, run: buildJobRunSpec(input, process.env) }, signal));
       const how =
         known === undefined
           ? {}
-          : { args: input.words.length === 0 ? undefined : argsOf(input.words), env: envOf(input) };
+          : { args: input.words.length === 0 ? undefined : jobRunArgs(input.words), env: envOf(input) };
       return ask((signal) => services.runJob(id, { ...how, attached: !flags.detach }, signal));
     });
   });
@@ -64,7 +64,7 @@ export function retryJob(target: string, flags: JobRunFlags): Promise<number> {
   const { job, run } = splitTarget(target);
   return withServices(flags, async (session) => {
     const { cluster, services } = session;
-    const report = await jobOf(job, session);
+    const report = await fetchJob(job, session);
     const { id, jobId } = run === undefined ? lastFailed(report) : findRun(report, run);
     return followNewRun(session, flags, () =>
       withinTimeout(cluster.timeoutMs, 'the answer', (signal) =>
@@ -78,7 +78,7 @@ function lastFailed(report: JobReport): Run {
   const run = runToRetry(report);
   if (run !== undefined) return run;
   const { id } = report.spec;
-  if (report.runs.some(isLive))
+  if (report.runs.some(isRunActive))
     throw new MesoError('REFUSED', `${id} has a run that is not over`, {
       suggestions: [sh`mesoctl job logs -f ${id}`, sh`mesoctl job stop ${id}`],
     });
@@ -147,7 +147,7 @@ class RunWatch {
   /** Returns the exit status. */
   async follow(): Promise<number> {
     const { id, jobId } = this.#run;
-    const timer = setTimeout(() => this.#onTimeout(), timerDelay(this.#session.cluster.timeoutMs));
+    const timer = setTimeout(() => this.#onTimeout(), clampTimerDelay(this.#session.cluster.timeoutMs));
     try {
       const ended = await this.#watch.until(
         id,
@@ -155,13 +155,13 @@ class RunWatch {
         (job) => {
           const run = job?.runs.find((one) => one.id === id);
           if (run === undefined) throw new MesoError('REFUSED', `${jobId} was deleted meanwhile`);
-          if (run.isSeen === true || (isOver(run) && run.place !== undefined)) {
+          if (run.isSeen === true || (isRunFinished(run) && run.place !== undefined)) {
             clearTimeout(timer);
             this.#isLate = false;
             this.#readLogs(run);
           }
           if (this.#isLate && run.state === 'waiting') throw this.#notPlacedError();
-          return isOver(run) ? run : undefined;
+          return isRunFinished(run) ? run : undefined;
         },
       );
       await Promise.all(this.#logs.values());
@@ -206,10 +206,10 @@ class RunWatch {
       if (remedy !== undefined) this.#target.say(remedy);
       return exitStatus;
     }
-    const why = message === undefined ? '.' : `: ${sentence(message)}`;
+    const why = message === undefined ? '.' : `: ${simplifyFailureMessage(message)}`;
     throw new MesoError(
       'TASK_FAILED',
-      `${jobId} ${END_WORDS[state] ?? state}${why}${remedy === undefined ? '' : ` ${remedy}`}`,
+      `${jobId} ${RUN_OUTCOME_PHRASES[state] ?? state}${why}${remedy === undefined ? '' : ` ${remedy}`}`,
       {
         suggestions: [sh`mesoctl job show ${jobId}`],
       },
@@ -219,7 +219,7 @@ class RunWatch {
   /** The timeout limits only the wait for the first agent. A run that is on its way to an agent is followed to its end. */
   #onTimeout(): void {
     this.#isLate = true;
-    this.#watch.lookAgain(this.#run.id);
+    this.#watch.invalidate(this.#run.id);
   }
 
   #notPlacedError(): MesoError {

@@ -12,7 +12,7 @@ import { checkFlag } from '../bad-flag.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ServicesSessionFlags, withServices } from '../services/services-session.js';
 import { checkJobId } from './job-name.js';
-import { type JobInput, runOf, runWith } from './job-request.js';
+import { type JobInput, buildJobRunSpec, updateJobRunSpec } from './job-request.js';
 
 export interface JobScheduleFlags extends ServicesSessionFlags {
   readonly cron: string;
@@ -37,7 +37,7 @@ export function scheduleJob(id: string, input: JobInput, flags: JobScheduleFlags
         suggestions: [sh`mesoctl job schedule ${id} --cron ${flags.cron} -- COMMAND`],
       });
     const kept = known && writeJob(known.spec);
-    const run = kept ? runWith(kept.run as Record<string, unknown>, input, process.env) : runOf(input, process.env);
+    const run = kept ? updateJobRunSpec(kept.run as Record<string, unknown>, input, process.env) : buildJobRunSpec(input, process.env);
     const job = { id, ...kept, run, schedules: [scheduleFrom(flags, known?.spec.schedules[0])] };
     const report = await withinTimeout(timeoutMs, 'the answer', (signal) => services.putJob(id, job, signal));
     if (isSuspended(report)) console.say(`${id} stays suspended. After ${sh`mesoctl job resume ${id}`} it runs at:`);

@@ -9,23 +9,23 @@ import { dueTimeText, scheduleText } from '../../views/facts/job.js';
 import type { AppLogFlags } from '../app/app-logs.js';
 import type { AppShowFlags } from '../app/show-app.js';
 import { withinTimeout } from '../cluster/session.js';
-import { formatDocument, outputFormOf } from '../output-form.js';
+import { formatDocument, outputFormatOf } from '../output-form.js';
 import { imageFields, imageSemanticsOf } from '../services/image-fields.js';
 import { type ServicesSession, withServices } from '../services/services-session.js';
-import { formatFacts, type Section } from '../show/facts.js';
+import { formatDetailFields, type DetailSection } from '../show/facts.js';
 import { formatTable } from '../table.js';
 import { logNamesOf, showLogs } from '../task/task-logs.js';
 import { findJob, findRun, splitTarget } from './job-name.js';
-import { jobRecord, runRecord, spanOf } from './job-rows.js';
+import { jobRecord, runRecord, formatRunDuration } from './job-rows.js';
 import { hasLog } from './run-remedy.js';
 
 const RUNS_SHOWN = 10;
 
 export function showJob(name: string, flags: AppShowFlags): Promise<void> {
-  const form = outputFormOf(flags);
+  const form = outputFormatOf(flags);
   return withServices(flags, async (session) => {
     const { console, nowMs } = session;
-    const report = await jobOf(name, session);
+    const report = await fetchJob(name, session);
     if (form === 'name') return console.print(`${report.spec.id}\n`);
     if (form === 'json' || form === 'yaml') return console.print(await formatDocument(form, jobDetailRecord(report)));
     await console.print(describeJob(report, nowMs()));
@@ -35,7 +35,7 @@ export function showJob(name: string, flags: AppShowFlags): Promise<void> {
 }
 
 /** Fetches a job with all its runs. Throws NOT_FOUND. */
-export async function jobOf(name: string, { cluster, services }: ServicesSession): Promise<JobReport> {
+export async function fetchJob(name: string, { cluster, services }: ServicesSession): Promise<JobReport> {
   return withinTimeout(cluster.timeoutMs, 'the job', async (signal) => {
     const { spec } = findJob(await services.jobs(signal), name);
     const report = await services.job(spec.id, signal);
@@ -64,7 +64,7 @@ export function describeJob({ nextDueAt, runs, spec }: JobReport, nowMs: number)
       run.state,
       run.exitStatus === undefined ? '' : String(run.exitStatus),
       run.place?.host ?? '',
-      spanOf(run, nowMs),
+      formatRunDuration(run, nowMs),
       formatAgeOf(run.dueAt / 1000, nowMs / 1000),
       run.state === 'succeeded' ? '' : (run.message ?? ''),
     ]);
@@ -77,8 +77,8 @@ export function describeJob({ nextDueAt, runs, spec }: JobReport, nowMs: number)
     { head: 'AGE', align: 'right' },
     'BECAUSE',
   ] as const;
-  const sections: Section[] = [{ title: 'Runs', lines: rows.length === 0 ? [] : formatTable(heads, rows) }];
-  return formatFacts(
+  const sections: DetailSection[] = [{ title: 'Runs', lines: rows.length === 0 ? [] : formatTable(heads, rows) }];
+  return formatDetailFields(
     `${spec.id} ${last === undefined ? 'has not run yet' : `last run ${last.state}`}`,
     [
       ['runs', cmd ?? args?.join(' ')],
@@ -98,7 +98,7 @@ export function describeJob({ nextDueAt, runs, spec }: JobReport, nowMs: number)
 export function showJobLogs(target: string, flags: AppLogFlags): Promise<number> {
   const { job, run: wanted } = splitTarget(target);
   return withServices(flags, async (session) => {
-    const report = await jobOf(job, session);
+    const report = await fetchJob(job, session);
     const reference = lastTaskOf(report, wanted === undefined ? undefined : findRun(report, wanted));
     const { follow, tail } = flags;
     return showLogs(

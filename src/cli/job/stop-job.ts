@@ -3,9 +3,9 @@
 import { MesoError } from '../../base/error.js';
 import { formatCounted, formatSpan } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import { timerDelay } from '../../base/timer-delay.js';
+import { clampTimerDelay } from '../../base/timer-delay.js';
 import type { Run } from '../../services/jobs/protocol.js';
-import { isLive } from '../../views/facts/job.js';
+import { isRunActive } from '../../views/facts/job.js';
 import { type ChangeSession, withChangeSession } from '../app/change-session.js';
 import { withinTimeout } from '../cluster/session.js';
 import { confirm } from '../confirm.js';
@@ -13,9 +13,9 @@ import type { ServicesWatch } from '../services/services-watch.js';
 import { forcedKillText } from '../why/failure-remedy.js';
 import type { JobDeleteFlags } from './delete-jobs.js';
 import { findRun, splitTarget } from './job-name.js';
-import { END_WORDS, runRecord } from './job-rows.js';
+import { RUN_OUTCOME_PHRASES, runRecord } from './job-rows.js';
 import { watchRuns } from './run-job.js';
-import { jobOf } from './show-job.js';
+import { fetchJob } from './show-job.js';
 
 export interface JobStopFlags extends JobDeleteFlags {
   readonly detach: boolean;
@@ -27,19 +27,19 @@ export function stopJob(target: string, flags: JobStopFlags): Promise<number> {
   return withChangeSession(flags, async (change) => {
     const { interrupts, session, timeoutMs } = change;
     const { console, services } = session;
-    const report = await jobOf(job, session);
-    const runs = (run === undefined ? report.runs : [findRun(report, run)]).filter(isLive);
+    const report = await fetchJob(job, session);
+    const runs = (run === undefined ? report.runs : [findRun(report, run)]).filter(isRunActive);
     if (runs.length === 0)
       console.say(run === undefined ? `${job} has no run that lives.` : `${target} is over already.`);
-    else if (!(await mayStop(job, runs, flags, change))) return 1;
+    else if (!(await confirmStop(job, runs, flags, change))) return 1;
     for (const { id } of runs) {
       if (interrupts.first !== undefined) return 128 + interrupts.first.signal;
       await withinTimeout(timeoutMs, 'the answer', (signal) => services.stopRun(job, id, signal));
     }
-    const after = flags.detach || runs.length === 0 ? runs : await endsOf(job, runs, change);
+    const after = flags.detach || runs.length === 0 ? runs : await waitForRuns(job, runs, change);
     for (const { id, killedAfterGraceSeconds: grace, state } of after)
       console.say(
-        `${id} ${END_WORDS[state] ?? 'is being stopped'}.${grace ? ` It was ${forcedKillText(grace)}.` : ''}`,
+        `${id} ${RUN_OUTCOME_PHRASES[state] ?? 'is being stopped'}.${grace ? ` It was ${forcedKillText(grace)}.` : ''}`,
       );
     if (interrupts.first !== undefined) return 128 + interrupts.first.signal;
     if (flags.json) await console.print(`${JSON.stringify(after.map(runRecord))}\n`);
@@ -48,7 +48,7 @@ export function stopJob(target: string, flags: JobStopFlags): Promise<number> {
 }
 
 /** Prompts for confirmation if there are several runs or the context requires it. */
-function mayStop(job: string, runs: readonly Run[], flags: JobStopFlags, { session }: ChangeSession): Promise<boolean> {
+function confirmStop(job: string, runs: readonly Run[], flags: JobStopFlags, { session }: ChangeSession): Promise<boolean> {
   const { cluster, console } = session;
   if (runs.length === 1 && cluster.context?.confirm !== 'name') return Promise.resolve(true);
   const items = runs.map(({ id, state }) => `${id}, ${state}`);
@@ -60,15 +60,15 @@ function mayStop(job: string, runs: readonly Run[], flags: JobStopFlags, { sessi
 }
 
 /** Waits for the runs and returns their final states, or the last known ones after Ctrl-C. Throws TIMEOUT. */
-async function endsOf(job: string, runs: readonly Run[], change: ChangeSession): Promise<readonly Run[]> {
+async function waitForRuns(job: string, runs: readonly Run[], change: ChangeSession): Promise<readonly Run[]> {
   const { interrupts, session, timeoutMs } = change;
-  const deadline = AbortSignal.timeout(timerDelay(timeoutMs));
+  const deadline = AbortSignal.timeout(clampTimerDelay(timeoutMs));
   const seen = new Map(runs.map((run) => [run.id, run]));
   let watch: ServicesWatch | undefined;
   try {
     watch = await watchRuns(session, AbortSignal.any([deadline, interrupts.stage(0)]));
     for (const run of seen.values()) {
-      if (!isLive(run)) continue;
+      if (!isRunActive(run)) continue;
       await watch.until(
         run.id,
         (signal) => session.services.job(job, signal),
@@ -76,8 +76,8 @@ async function endsOf(job: string, runs: readonly Run[], change: ChangeSession):
           const known = new Map(report?.runs.map((one) => [one.id, one]));
           // A missing run was deleted with its job or evicted from the history by newer runs.
           for (const [id, before] of seen)
-            seen.set(id, known.get(id) ?? (isLive(before) ? { ...before, state: 'stopped' } : before));
-          return isLive(seen.get(run.id) ?? run) ? undefined : true;
+            seen.set(id, known.get(id) ?? (isRunActive(before) ? { ...before, state: 'stopped' } : before));
+          return isRunActive(seen.get(run.id) ?? run) ? undefined : true;
         },
       );
     }

@@ -4,7 +4,7 @@ import { formatCounted } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { ScheduleStep } from '../../services/client/services-client.js';
 import type { JobReport } from '../../services/http/reports.js';
-import { dueTimeText, isLive, isSuspended } from '../../views/facts/job.js';
+import { dueTimeText, isRunActive, isSuspended } from '../../views/facts/job.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ServicesSessionFlags, withServices } from '../services/services-session.js';
 import { findJob } from './job-name.js';
@@ -28,7 +28,7 @@ function describeSwitch(report: JobReport): string {
   const { nextDueAt, runs, spec } = report;
   if (!isSuspended(report))
     return `${spec.id} runs by itself${nextDueAt === undefined ? '' : `, next at ${dueTimeText(nextDueAt, spec.schedules)}`}.`;
-  const live = runs.filter(isLive).length;
+  const live = runs.filter(isRunActive).length;
   const going = `${formatCounted(live, 'run')} ${live === 1 ? 'goes' : 'go'} on: ${sh`mesoctl job stop ${spec.id}`}`;
   return `${spec.id} is suspended. ${live === 0 ? `Back: ${sh`mesoctl job resume ${spec.id}`}` : going}`;
 }

@@ -6,26 +6,26 @@ import type { JobReport } from '../../services/http/reports.js';
 import { dueTimeText, isSuspended } from '../../views/facts/job.js';
 import type { WhyAppFlags } from '../app/why-app.js';
 import { withinTimeout } from '../cluster/session.js';
-import { formatDocument, outputFormOf } from '../output-form.js';
+import { formatDocument, outputFormatOf } from '../output-form.js';
 import { type ServicesSession, withServices } from '../services/services-session.js';
-import { askWhyUnplaced } from '../why/ask-why.js';
+import { requestPlacementExplanation } from '../why/ask-why.js';
 import { explainImpairedTasks } from '../why/impaired-tasks.js';
-import { type WhyAnswer, whyRecord, whyText } from '../why/why-answer.js';
-import { refuseTaskFlags, subjectOf, type TaskFlags, taskQuestion } from '../why/why-request.js';
+import { type WhyExplanation, whyRecord, whyText } from '../why/why-answer.js';
+import { refuseTaskFlags, subjectOf, type TaskFlags, buildWhyCall } from '../why/why-request.js';
 import { findJob } from './job-name.js';
-import { END_WORDS } from './job-rows.js';
+import { RUN_OUTCOME_PHRASES } from './job-rows.js';
 import { hasLog, remedyForRun } from './run-remedy.js';
 
 /** Throws BAD_INPUT for flags that describe a task. */
 export function runWhyJob(name: string | undefined, flags: WhyAppFlags & TaskFlags): Promise<void> {
   const { reference } = subjectOf({ kind: 'job', id: name }) ?? { reference: '' };
   refuseTaskFlags('job', flags);
-  const form = outputFormOf(flags);
+  const form = outputFormatOf(flags);
   return withServices(flags, async (session) => {
     const { cluster, console, nowMs, services } = session;
     const { answer, report } = await withinTimeout(cluster.timeoutMs, 'the answer', async (signal) => {
       const found = findJob(await services.jobs(signal), reference);
-      return { report: found, answer: (await askForJob(found, session, signal)) ?? explainJob(found, nowMs()) };
+      return { report: found, answer: (await explainActiveRun(found, session, signal)) ?? explainJob(found, nowMs()) };
     });
     const subject = { kind: 'job', id: report.spec.id, state: report.runs[0]?.state ?? null } as const;
     if (form === 'json' || form === 'yaml')
@@ -36,22 +36,22 @@ export function runWhyJob(name: string | undefined, flags: WhyAppFlags & TaskFla
 }
 
 /** Asks the master about a run that waits, and the agent about one that runs. Undefined if neither adds anything. */
-async function askForJob(
+async function explainActiveRun(
   { runs: [run], spec }: JobReport,
   { cluster, nowMs }: ServicesSession,
   signal: AbortSignal,
-): Promise<WhyAnswer | undefined> {
+): Promise<WhyExplanation | undefined> {
   if (run?.state === 'running')
     return explainImpairedTasks(cluster.client, { ...spec.run, name: spec.id, taskIds: [run.taskId] }, signal);
   if (run?.state !== 'waiting' || (run.notBefore ?? 0) > nowMs()) return undefined;
   const { cpus, disk, gpus, mem, role } = spec.run;
-  const question = taskQuestion({ cpus: String(cpus), mem: String(mem), disk: String(disk), gpus: String(gpus), role });
-  const answer = await askWhyUnplaced(cluster.client, question, undefined, signal);
+  const question = buildWhyCall({ cpus: String(cpus), mem: String(mem), disk: String(disk), gpus: String(gpus), role });
+  const answer = await requestPlacementExplanation(cluster.client, question, undefined, signal);
   return { ...answer, summary: `${spec.id} waits for an agent. ${answer.summary}` };
 }
 
 /** Explains a job from the state of its last run, without querying the cluster. */
-export function explainJob(report: JobReport, nowMs: number): WhyAnswer {
+export function explainJob(report: JobReport, nowMs: number): WhyExplanation {
   const {
     nextDueAt,
     runs: [run],
@@ -70,7 +70,7 @@ export function explainJob(report: JobReport, nowMs: number): WhyAnswer {
       first_step: (run.state === 'waiting' ? remedyForRun(run) : undefined) ?? 'Wait.',
       commands: [run.state === 'waiting' ? sh`mesoctl job show ${id}` : sh`mesoctl job logs -f ${id}`],
     };
-  const summary = `The last run of ${id} ${END_WORDS[run.state] ?? run.state} ${age} ago${because}. ${next}`;
+  const summary = `The last run of ${id} ${RUN_OUTCOME_PHRASES[run.state] ?? run.state} ${age} ago${because}. ${next}`;
   if (run.state === 'succeeded') return { summary, first_step: 'Nothing.', commands: [] };
   const isUnmade = run.place === undefined;
   return {

@@ -4,8 +4,8 @@
  */
 import { Resources } from '../../offers/resources/resources.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { type LaunchPart, type Need, type PlacedPart, placePart } from './launch-part.js';
-import { type AgentWish, wishOf } from './runtime-agents.js';
+import { type LaunchPart, type PlacementRequirements, type PlacedPart, placePart } from './launch-part.js';
+import { type RequiredAgentCapabilities, requiredCapabilitiesOf } from './runtime-agents.js';
 
 export interface FilledOffer {
   readonly offer: mesos.Offer;
@@ -16,9 +16,9 @@ export interface FilledOffer {
 /**
  * Picks an offer whose agent meets the requirements, or undefined. `offers` lazily yields those that are large enough.
  */
-export type Choose = (offers: Iterable<mesos.Offer>, wish: AgentWish) => Promise<mesos.Offer | undefined>;
+export type OfferChooser = (offers: Iterable<mesos.Offer>, requirements: RequiredAgentCapabilities) => Promise<mesos.Offer | undefined>;
 
-interface Room {
+interface OfferCapacity {
   readonly offer: mesos.Offer;
   readonly parts: (readonly [LaunchPart, PlacedPart])[];
   left: Resources;
@@ -28,13 +28,13 @@ interface Room {
 export async function fillOffers(
   offers: readonly mesos.Offer[],
   parts: readonly LaunchPart[],
-  choose: Choose,
+  choose: OfferChooser,
 ): Promise<readonly FilledOffer[]> {
-  const rooms = offers.map((offer): Room => ({ offer, parts: [], left: Resources.of(offer.resources ?? []) }));
-  const tooLarge = new Set<Need>();
+  const capacities = offers.map((offer): OfferCapacity => ({ offer, parts: [], left: Resources.of(offer.resources ?? []) }));
+  const tooLarge = new Set<PlacementRequirements>();
   for (const part of parts) {
     if (tooLarge.has(part.need)) continue;
-    const found = await findRoom(rooms, part, choose);
+    const found = await findCapacity(capacities, part, choose);
     if (found === undefined) {
       tooLarge.add(part.need);
       continue;
@@ -43,20 +43,20 @@ export async function fillOffers(
     room.parts.push([part, placed]);
     room.left = placed.left;
   }
-  return rooms;
+  return capacities;
 }
 
-async function findRoom(rooms: readonly Room[], part: LaunchPart, choose: Choose) {
-  const found = new Map<mesos.Offer, { readonly room: Room; readonly placed: PlacedPart }>();
+async function findCapacity(capacities: readonly OfferCapacity[], part: LaunchPart, choose: OfferChooser) {
+  const found = new Map<mesos.Offer, { readonly room: OfferCapacity; readonly placed: PlacedPart }>();
   const fitting = function* () {
-    for (const room of rooms.toSorted((left, right) => left.parts.length - right.parts.length)) {
+    for (const room of capacities.toSorted((left, right) => left.parts.length - right.parts.length)) {
       const placed = placePart(part, room.offer, room.left);
       if (placed === undefined) continue;
       found.set(room.offer, { room, placed });
       yield room.offer;
     }
   };
-  const wish = wishOf(part.need);
-  const [first] = wish === undefined ? fitting() : [await choose(fitting(), wish)];
+  const requirements = requiredCapabilitiesOf(part.need);
+  const [first] = requirements === undefined ? fitting() : [await choose(fitting(), requirements)];
   return first && found.get(first);
 }

@@ -6,7 +6,7 @@ import type { OperatorClient } from '../../client/operator-client.js';
 import type { LaunchPart } from './launch-part.js';
 import { explainNoFit, whyCommand } from './no-fit.js';
 
-export interface FitWatchOptions {
+export interface PlacementMonitorOptions {
   readonly openOperator: () => OperatorClient;
   readonly timeoutMs: number;
   /** Returns the parts that are neither placed nor cancelled. */
@@ -26,11 +26,11 @@ export interface FitWatchOptions {
 const EXPLAIN_AFTER_MS = 5_000;
 const EXPLAIN_AGAIN_MS = 60_000;
 
-export class FitWatch {
-  readonly #options: FitWatchOptions;
+export class PlacementMonitor {
+  readonly #options: PlacementMonitorOptions;
   #isWatching = false;
 
-  constructor(options: FitWatchOptions) {
+  constructor(options: PlacementMonitorOptions) {
     this.#options = options;
   }
 

@@ -1,7 +1,7 @@
 /** Parses the `--health-*` flags into a Mesos health check. */
 import { parseDuration } from '../../base/text/duration.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { badFlag, checkFlag } from '../bad-flag.js';
+import { invalidFlagError, checkFlag } from '../bad-flag.js';
 
 export interface HealthInput {
   /** A command line for sh. */
@@ -16,7 +16,7 @@ export interface HealthInput {
 }
 
 /** Matches an HTTP check target, such as `8080/ready`, `:8080` or `https://localhost:8443/ready`. */
-const HTTP_PLACE = /^(?:(https?):\/\/(?:localhost|127\.0\.0\.1)?)?:?(\d+)(\/.*)?$/;
+const HTTP_TARGET = /^(?:(https?):\/\/(?:localhost|127\.0\.0\.1)?)?:?(\d+)(\/.*)?$/;
 /** A short initial delay, so that a task that starts quickly is reported healthy quickly. */
 const DELAY_SECONDS = 1;
 
@@ -26,9 +26,9 @@ export function parseHealthCheck(input: HealthInput): mesos.HealthCheck | undefi
   const given = [cmd, http, tcp].filter((one) => one !== undefined).length;
   if (given === 0) {
     if (Object.values({ ...times, retries }).every((one) => one === undefined)) return undefined;
-    throw badFlag('--health-*', 'says how to check, not what: add --health-http, --health-tcp or --health-cmd');
+    throw invalidFlagError('--health-*', 'says how to check, not what: add --health-http, --health-tcp or --health-cmd');
   }
-  if (given > 1) throw badFlag('--health-*', 'a task has one health check: by http, tcp or a command');
+  if (given > 1) throw invalidFlagError('--health-*', 'a task has one health check: by http, tcp or a command');
   return {
     ...probeOf(input),
     delay_seconds: DELAY_SECONDS,
@@ -41,18 +41,18 @@ export function parseHealthCheck(input: HealthInput): mesos.HealthCheck | undefi
 
 function probeOf({ cmd, http, tcp }: HealthInput): mesos.HealthCheck {
   if (cmd !== undefined) {
-    if (cmd.trim() === '') throw badFlag('--health-cmd', 'there is no command');
+    if (cmd.trim() === '') throw invalidFlagError('--health-cmd', 'there is no command');
     return { type: 'COMMAND', command: { shell: true, value: cmd } };
   }
   if (tcp !== undefined) return { type: 'TCP', tcp: { port: portOf('--health-tcp', tcp) } };
-  const [, scheme, port, path] = HTTP_PLACE.exec(http ?? '') ?? [];
-  if (port === undefined) throw badFlag('--health-http', `"${http}" is not PORT/PATH, as in 8080/ready`);
+  const [, scheme, port, path] = HTTP_TARGET.exec(http ?? '') ?? [];
+  if (port === undefined) throw invalidFlagError('--health-http', `"${http}" is not PORT/PATH, as in 8080/ready`);
   return { type: 'HTTP', http: { port: portOf('--health-http', port), path, scheme } };
 }
 
 function portOf(flag: string, text: string): number {
   const port = /^\d{1,5}$/.test(text) ? Number(text) : 0;
-  if (port === 0 || port > 65_535) throw badFlag(flag, `"${text}" is not a port: 1 to 65535`);
+  if (port === 0 || port > 65_535) throw invalidFlagError(flag, `"${text}" is not a port: 1 to 65535`);
   return port;
 }
 

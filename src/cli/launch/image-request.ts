@@ -1,7 +1,7 @@
 /** Parses the flags that override what an image declares. Pure. */
 import { parseMegabytes } from '../../base/text/size.js';
 import { type ImageOptions, parameterNameOf, validateImageOptions } from '../../services/spec/image-options.js';
-import { badFlag, checkFlag } from '../bad-flag.js';
+import { invalidFlagError, checkFlag } from '../bad-flag.js';
 
 export interface ImageInput {
   readonly entrypoint?: string | undefined;
@@ -19,10 +19,10 @@ export function parseImageOptions(input: ImageInput, hasImage: boolean): ImageOp
   const shm_size = shmSize === undefined ? undefined : checkFlag('--shm-size', parseMegabytes(shmSize));
   const options = { entrypoint, workdir, stop_signal: stopSignal, shm_size, hostname };
   const [error] = validateImageOptions(options, hasImage);
-  if (error !== undefined) throw badFlag(`--${parameterNameOf(String(error.at[0]))}`, error.why);
-  if (hostUser === '') throw badFlag('--host-user', 'it is empty');
+  if (error !== undefined) throw invalidFlagError(`--${parameterNameOf(String(error.at[0]))}`, error.why);
+  if (hostUser === '') throw invalidFlagError('--host-user', 'it is empty');
   if (!hasImage && (hostUser ?? imageSemantics) !== undefined)
-    throw badFlag(
+    throw invalidFlagError(
       hostUser === undefined ? '--image-semantics' : '--host-user',
       'it applies only to an image: name one',
     );

@@ -10,8 +10,8 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import { OUTPUT_LABEL } from '../../wire/launch-label.js';
 import { publishedPortsOf } from './container-request.js';
 import { type TakenResources, takeResources } from './take-resources.js';
-import type { TaskPlace } from './task-place.js';
-import { idWordOf, type TaskRequest } from './task-request.js';
+import type { TaskPlacement } from './task-place.js';
+import { taskIdPrefixOf, type TaskRequest } from './task-request.js';
 
 export interface Launch {
   /** Display name. The labels of parts and tasks are also only for display. */
@@ -22,12 +22,12 @@ export interface Launch {
 }
 
 /** Placement requirements, used to choose an agent and to explain why none fits. */
-export type Need = Pick<TaskRequest, 'amounts' | 'network' | 'onLoan' | 'others' | 'role' | 'runtime'>;
+export type PlacementRequirements = Pick<TaskRequest, 'amounts' | 'network' | 'onLoan' | 'others' | 'role' | 'runtime'>;
 
 export interface LaunchPart {
   readonly label: string;
   /** Placement requirements. Identical parts share one object. */
-  readonly need: Need;
+  readonly need: PlacementRequirements;
   /** One or more tasks for a group, and otherwise exactly one. */
   readonly tasks: readonly TaskPlan[];
   readonly isGroup: boolean;
@@ -47,7 +47,7 @@ export interface TaskPlan {
 export interface PlacedTask {
   readonly label: string;
   readonly isPrepared: boolean;
-  readonly place: TaskPlace;
+  readonly place: TaskPlacement;
 }
 
 export interface PlacedPart {
@@ -65,7 +65,7 @@ const EXECUTOR = Resources.of([
 ]);
 
 /** Returns the total resources of a part, including the executor of a group. */
-export function wantedBy({ isGroup, tasks }: LaunchPart): Resources {
+export function totalPartResources({ isGroup, tasks }: LaunchPart): Resources {
   return Resources.sum([...tasks.map(({ wanted }) => wanted), ...(isGroup ? [EXECUTOR] : [])]);
 }
 
@@ -91,7 +91,7 @@ export function placePart(part: LaunchPart, offer: mesos.Offer, offered: Resourc
 
 /** Returns a unique ID made of the label and a random suffix. */
 export function newId(label: string): string {
-  return `${idWordOf(label)}.${randomUuid().slice(0, 8)}`;
+  return `${taskIdPrefixOf(label)}.${randomUuid().slice(0, 8)}`;
 }
 
 /** Assigns new task IDs for a retry, so that late updates of the earlier attempt are not mistaken for this one's. */
@@ -142,7 +142,7 @@ function operationOf(
   return { type: 'LAUNCH_GROUP', launch_group: { executor, task_group: { tasks: task_infos } } };
 }
 
-function placeOf(info: mesos.TaskInfo, offer: mesos.Offer, executorId: string | undefined): TaskPlace {
+function placeOf(info: mesos.TaskInfo, offer: mesos.Offer, executorId: string | undefined): TaskPlacement {
   const taskId = info.task_id.value;
   const frameworkId = offer.framework_id.value;
   return {

@@ -1,17 +1,17 @@
 /** Implements `mesoctl task launch`: validates the request, runs the tasks, and relays their output and exit status. */
-import { accountName } from '../../base/system/account.js';
-import { badFlag } from '../bad-flag.js';
-import { clientFlags, timeoutFrom } from '../client-flags.js';
-import { type ClusterFlags, withContext } from '../context/choose-cluster.js';
-import { reachCluster, refreshContext } from '../context/reach-cluster.js';
+import { currentUserName } from '../../base/system/account.js';
+import { invalidFlagError } from '../bad-flag.js';
+import { clientFlags, parseTimeoutFlag } from '../client-flags.js';
+import { type ClusterFlags, addContextToError } from '../context/choose-cluster.js';
+import { resolveClusterAccess, refreshContext } from '../context/reach-cluster.js';
 import { readFlagInput, STDIN } from '../flag-file.js';
 import { Interrupts, SIGPIPE_NUMBER } from '../interrupts.js';
 import { openOutput } from '../task/output.js';
 import type { Launch } from './launch-part.js';
-import { describePlaces, exitStatusOfAll } from './report-result.js';
+import { describePlacements, exitStatusOfAll } from './report-result.js';
 import { launchOf } from './requested-launch.js';
 import { type ConsoleFlags, openTaskConsole, type TaskConsole } from './task-console.js';
-import type { TaskPlace } from './task-place.js';
+import type { TaskPlacement } from './task-place.js';
 import { parseTaskRequest, type TaskRequestInput } from './task-request.js';
 import { TaskRun } from './task-run.js';
 
@@ -30,9 +30,9 @@ const INTERRUPT_STAGES = 2;
 /** Launches the task that the flags describe and returns the exit status. */
 export function launchTask(input: TaskRequestInput, options: LaunchOptions): Promise<number> {
   const { instances, interactive, tty } = options;
-  const request = parseTaskRequest(input, { userName: accountName(), env: process.env });
+  const request = parseTaskRequest(input, { userName: currentUserName(), env: process.env });
   if (instances !== undefined && (interactive || tty))
-    throw badFlag('--instances', 'stdin and the terminal are for one task: leave out -i and -t');
+    throw invalidFlagError('--instances', 'stdin and the terminal are for one task: leave out -i and -t');
   return run((console) => launchOf(request, { console, instances }), { ...options, isList: instances !== undefined });
 }
 
@@ -47,19 +47,19 @@ export interface LaunchFile {
 }
 
 /** Flags that are allowed with `--file`. All others describe the task and would conflict with the file. */
-const FLAGS_OF_FILES: ReadonlySet<string> = new Set([...Object.keys(clientFlags), 'file', 'role', 'detach', 'timeout']);
+const FLAGS_ALLOWED_WITH_FILE: ReadonlySet<string> = new Set([...Object.keys(clientFlags), 'file', 'role', 'detach', 'timeout']);
 
 /** Launches the tasks that a file describes and returns the exit status. */
 export async function launchFile({ flags, path, role, words }: LaunchFile, options: LaunchOptions): Promise<number> {
   const given = Object.entries(flags).filter(
-    ([name, value]) => value !== undefined && value !== false && !FLAGS_OF_FILES.has(name),
+    ([name, value]) => value !== undefined && value !== false && !FLAGS_ALLOWED_WITH_FILE.has(name),
   );
   const described = [...given.map(([name]) => `--${name}`), ...(words === undefined ? [] : ['what follows --'])];
-  if (described.length > 0) throw badFlag('--file', `it says all about its tasks: leave out ${described.join(', ')}`);
+  if (described.length > 0) throw invalidFlagError('--file', `it says all about its tasks: leave out ${described.join(', ')}`);
   const text = await readFlagInput('--file', path);
-  const { parseWrittenLaunch } = await import('./written-launch.js');
+  const { parseLaunchFile } = await import('./written-launch.js');
   const file = path === STDIN ? 'stdin' : path;
-  const launch = parseWrittenLaunch(text, { file, role, userName: accountName() });
+  const launch = parseLaunchFile(text, { file, role, userName: currentUserName() });
   return run(() => launch, { ...options, isList: true });
 }
 
@@ -68,8 +68,8 @@ interface RunOptions extends LaunchOptions {
 }
 
 async function run(describe: (console: TaskConsole | undefined) => Launch, options: RunOptions): Promise<number> {
-  const cluster = await reachCluster(options, process.env);
-  const fitTimeoutMs = timeoutFrom(options.timeout);
+  const cluster = await resolveClusterAccess(options, process.env);
+  const fitTimeoutMs = parseTimeoutFlag(options.timeout);
   const interrupts = new Interrupts(INTERRUPT_STAGES);
   try {
     const output = openOutput(interrupts);
@@ -96,22 +96,22 @@ async function run(describe: (console: TaskConsole | undefined) => Launch, optio
       leave,
     }).run();
     const places = results.flatMap((result) => (result.kind === 'detached' ? [result.place] : []));
-    if (places.length > 0) printPlaces(places, { ...options, isEncrypted: cluster.access?.authorities !== undefined });
+    if (places.length > 0) printPlacements(places, { ...options, isEncrypted: cluster.access?.authorities !== undefined });
     await refreshContext(cluster, cluster.masters[0], process.env);
     return exitStatusOfAll(results, interrupts.first?.signal, say);
   } catch (error) {
-    throw withContext(error, cluster);
+    throw addContextToError(error, cluster);
   } finally {
     interrupts.close();
   }
 }
 
 /** Prints the IDs of detached tasks to stdout for scripts, or their full placement with `--json`. */
-function printPlaces(
-  places: readonly TaskPlace[],
+function printPlacements(
+  places: readonly TaskPlacement[],
   { isEncrypted, isList, json }: RunOptions & { readonly isEncrypted: boolean },
 ): void {
   if (json) process.stdout.write(`${JSON.stringify(isList ? places : places[0])}\n`);
   else process.stdout.write(places.map(({ taskId }) => `${taskId}\n`).join(''));
-  if (!json) process.stderr.write(`${describePlaces(places, isEncrypted)}\n`);
+  if (!json) process.stderr.write(`${describePlacements(places, isEncrypted)}\n`);
 }

@@ -3,23 +3,23 @@
  * the updates.
  */
 
-import { openAgent, reachAgent } from '../../client/agent-place.js';
+import { createAgentClient, withAgentAccess } from '../../client/agent-place.js';
 import { pause } from '../../client/back-off.js';
 import type { OperatorClient } from '../../client/operator-client.js';
-import { RoamingAgent } from '../../client/roaming-agent.js';
+import { RelocatingAgentClient } from '../../client/roaming-agent.js';
 import type { Address } from '../../net/address.js';
 import { sanitize } from '../../views/text/width.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { noticesIn } from '../../wire/task-notices.js';
 import { isDroppedAtLaunch, isTerminal } from '../../wire/task-state.js';
-import { askForFetch } from '../show/fetch-progress.js';
+import { requestFetchProgress } from '../show/fetch-progress.js';
 import { LogRelay } from '../task/log-relay.js';
 import type { Output } from '../task/output.js';
 import { forcedKillText } from '../why/failure-remedy.js';
 import { LabelledLines } from './labelled-lines.js';
 import type { PlacedTask } from './launch-part.js';
 import type { TaskConsole } from './task-console.js';
-import { describePorts, type TaskPlace } from './task-place.js';
+import { describePorts, type TaskPlacement } from './task-place.js';
 
 export interface LaunchedTaskOptions {
   /** If true, the task's output is not relayed. */
@@ -45,23 +45,23 @@ export interface LaunchedTaskOptions {
  * - `alive`: the task is starting, running or unreachable.
  * - `ended`: the task has terminated.
  */
-export type UpdateMeaning = 'hearsay' | 'never-there' | 'alive' | 'ended';
+export type StatusUpdateKind = 'hearsay' | 'never-there' | 'alive' | 'ended';
 
 const FILES_AFTER_MS = 3_000;
 const FILES_AGAIN_MS = 10_000;
 
 export class LaunchedTask {
-  readonly place: TaskPlace;
+  readonly place: TaskPlacement;
   readonly label: string;
   readonly #options: LaunchedTaskOptions;
   readonly #lines: LabelledLines | undefined;
   #hasBeenSeen = false;
-  #secondHandSinceMs: number | undefined;
-  #isTellingOfFiles = false;
-  #hasToldPorts = false;
+  #reconciledAtMs: number | undefined;
+  #isReportingFetch = false;
+  #hasPrintedPorts = false;
   readonly #printedNotices = new Set<string>();
   #relay: LogRelay | undefined;
-  #agent: RoamingAgent | undefined;
+  #agent: RelocatingAgentClient | undefined;
   /** Resolves to whether the console displayed the task's output. */
   #joined: Promise<boolean> | undefined;
 
@@ -71,7 +71,7 @@ export class LaunchedTask {
     this.label = label;
     this.#options = options;
     this.#lines = sharing && new LabelledLines(label, sharing.labelWidth, output.write);
-    if (isPrepared) void this.#tellOfFiles();
+    if (isPrepared) void this.#reportFetchProgress();
   }
 
   /** Whether some of the task's output could not be read. */
@@ -83,11 +83,11 @@ export class LaunchedTask {
     this.#options.output.say(this.#lines === undefined ? line : `${this.label}: ${line}`);
   }
 
-  take(status: mesos.TaskStatus): UpdateMeaning {
-    if (this.#isSecondHand(status)) return 'hearsay';
+  take(status: mesos.TaskStatus): StatusUpdateKind {
+    if (this.#awaitsAgentUpdate(status)) return 'hearsay';
     const { message, state } = status;
     this.#options.debug(`${this.place.taskId} ${state}${message === undefined ? '' : `: ${message}`}`);
-    if (state !== 'TASK_STAGING' && state !== 'TASK_STARTING') this.#isTellingOfFiles = false;
+    if (state !== 'TASK_STAGING' && state !== 'TASK_STARTING') this.#isReportingFetch = false;
     this.#printNotices(status);
     if (isDroppedAtLaunch(status)) return 'ended';
     if (!this.#hasBeenSeen && (state === 'TASK_DROPPED' || state === 'TASK_UNKNOWN' || state === 'TASK_GONE'))
@@ -99,7 +99,7 @@ export class LaunchedTask {
 
   /** Call this when the task has terminated. Resolves when all its output is written. */
   async drain(): Promise<void> {
-    this.#isTellingOfFiles = false;
+    this.#isReportingFetch = false;
     if (this.#options.detach) return;
     const hasShownTerminal = this.#options.console?.showsOutput === true && (await this.#joined) === true;
     if (!hasShownTerminal) {
@@ -120,11 +120,11 @@ export class LaunchedTask {
    * own update. After a timeout the reconciled state is accepted. The limit is a time rather than a count, because each
    * heartbeat triggers reconciliation and the first follows the subscription immediately.
    */
-  #isSecondHand({ state, reason }: mesos.TaskStatus): boolean {
+  #awaitsAgentUpdate({ state, reason }: mesos.TaskStatus): boolean {
     if (reason !== 'REASON_RECONCILIATION' || (state !== 'TASK_FAILED' && state !== 'TASK_KILLED')) return false;
     const nowMs = performance.now();
-    this.#secondHandSinceMs ??= nowMs;
-    return nowMs - this.#secondHandSinceMs < this.#options.ownWordMs;
+    this.#reconciledAtMs ??= nowMs;
+    return nowMs - this.#reconciledAtMs < this.#options.ownWordMs;
   }
 
   #printNotices({ labels }: mesos.TaskStatus): void {
@@ -158,12 +158,12 @@ export class LaunchedTask {
   #onRunning({ container_status }: mesos.TaskStatus): void {
     const { cluster, console, detach, over } = this.#options;
     if (detach) return;
-    if (!this.#hasToldPorts) for (const line of describePorts(this.place)) this.say(line);
-    this.#hasToldPorts = true;
+    if (!this.#hasPrintedPorts) for (const line of describePorts(this.place)) this.say(line);
+    this.#hasPrintedPorts = true;
     const id = container_status?.container_id;
     const { agent, agentId } = this.place;
     if (console !== undefined && id !== undefined && agent !== undefined)
-      this.#joined ??= console.join(reachAgent(cluster, { ...agent, agentId }), id, over);
+      this.#joined ??= console.join(withAgentAccess(cluster, { ...agent, agentId }), id, over);
     if (console?.showsOutput !== true) this.#followLogs();
   }
 
@@ -171,10 +171,10 @@ export class LaunchedTask {
     const { agent, agentId, sandbox } = this.place;
     if (this.#relay !== undefined || agent === undefined) return;
     const { cluster, findAgent, output, sharing } = this.#options;
-    this.#agent = new RoamingAgent({
+    this.#agent = new RelocatingAgentClient({
       address: agent,
       find: () => findAgent(agentId),
-      connect: (address) => openAgent(cluster, { ...address, agentId }),
+      connect: (address) => createAgentClient(cluster, { ...address, agentId }),
     });
     this.#relay = new LogRelay({
       agent: this.#agent,
@@ -187,16 +187,16 @@ export class LaunchedTask {
   }
 
   /** Reports download progress periodically, because a task prints nothing while its files or image are fetched. */
-  async #tellOfFiles(): Promise<void> {
+  async #reportFetchProgress(): Promise<void> {
     const { agent, agentId, frameworkId, taskId } = this.place;
     const { cluster, over } = this.#options;
     if (agent === undefined) return;
-    this.#isTellingOfFiles = true;
-    const reached = reachAgent(cluster, { ...agent, agentId });
+    this.#isReportingFetch = true;
+    const reached = withAgentAccess(cluster, { ...agent, agentId });
     await pause(FILES_AFTER_MS, over);
-    while (this.#isTellingOfFiles && !over.aborted) {
-      const fetching = await askForFetch(reached, frameworkId, taskId, over);
-      if (fetching !== undefined && this.#isTellingOfFiles) this.say(`fetching ${fetching}`);
+    while (this.#isReportingFetch && !over.aborted) {
+      const fetching = await requestFetchProgress(reached, frameworkId, taskId, over);
+      if (fetching !== undefined && this.#isReportingFetch) this.say(`fetching ${fetching}`);
       await pause(FILES_AGAIN_MS, over);
     }
   }

@@ -8,7 +8,7 @@ import { findNearest } from '../../base/text/nearest.js';
 import { decodeJsonValue } from '../../wire/json.js';
 import type { EnumType, Field, MessageType } from '../../wire/schema.js';
 import { type Document, isMap, isScalar, isSeq, type LineCounter, type Node } from '../yaml.js';
-import { faultAt, parseYamlText } from '../yaml-text.js';
+import { parseErrorAt, parseYamlText } from '../yaml-text.js';
 
 type Message = Record<string, unknown>;
 /** A YAML key or value node. Null if the value is empty. */
@@ -40,12 +40,12 @@ export class MessageReader {
 
   /** Returns `made`, or throws BAD_INPUT at the position of `node` if it is a rejection. */
   check<T>(node: Written, made: T | Rejection): T {
-    if (isRejection(made)) throw this.fault(node, made.message);
+    if (isRejection(made)) throw this.errorAt(node, made.message);
     return made;
   }
 
-  fault(node: Written, why: string): MesoError {
-    return faultAt(this.#source, node?.range?.[0] ?? 0, why);
+  errorAt(node: Written, why: string): MesoError {
+    return parseErrorAt(this.#source, node?.range?.[0] ?? 0, why);
   }
 
   /** Returns the key node of a field, or the map itself if the field is absent. */
@@ -55,19 +55,19 @@ export class MessageReader {
   }
 
   #message(map: Written, type: MessageType<object>, optional: readonly string[] = []): Message {
-    if (!isMap(map)) throw this.fault(map, `here belong the fields of a ${nameOf(type)}`);
+    if (!isMap(map)) throw this.errorAt(map, `here belong the fields of a ${nameOf(type)}`);
     const message: Message = {};
     for (const { key, value } of map.items) {
       const name = String(key);
       const field = type.byName.get(name);
-      if (field === undefined) throw this.fault(key as Written, unknownField(name, type));
+      if (field === undefined) throw this.errorAt(key as Written, unknownField(name, type));
       const read = this.#field(value as Written, field);
       if (read !== undefined) message[name] = read;
     }
     const missing = type.fields.find(
       ({ label, name }) => label === 'required' && message[name] === undefined && !optional.includes(name),
     );
-    if (missing !== undefined) throw this.fault(map, `this ${nameOf(type)} has no "${missing.name}"`);
+    if (missing !== undefined) throw this.errorAt(map, `this ${nameOf(type)} has no "${missing.name}"`);
     return message;
   }
 
@@ -77,7 +77,7 @@ export class MessageReader {
       return items.flatMap((item) => this.#value(item, field) ?? []);
     }
     if (field.label !== 'map') return this.#value(node, field);
-    if (!isMap(node)) throw this.fault(node, `"${field.name}" has names, and a value for each`);
+    if (!isMap(node)) throw this.errorAt(node, `"${field.name}" has names, and a value for each`);
     return Object.fromEntries(node.items.map(({ key, value }) => [String(key), this.#value(value as Written, field)]));
   }
 
@@ -85,15 +85,15 @@ export class MessageReader {
   #value(node: Written, field: Field): unknown {
     if (node === null || node === undefined || (isScalar(node) && node.value === null)) return undefined;
     if (field.kind === 'message') return this.#message(node, field.message);
-    if (!isScalar(node)) throw this.fault(node, `"${field.name}" is one value, without anything in it`);
+    if (!isScalar(node)) throw this.errorAt(node, `"${field.name}" is one value, without anything in it`);
     const text = node.source ?? String(node.value);
     if (field.kind === 'enum') return this.#name(node, text, field.enum);
     if (field.scalar === 'string' || field.scalar === 'bytes') return text;
     if (field.scalar === 'bool') {
       if (/^(?:true|false)$/i.test(text)) return text.toLowerCase() === 'true';
-      throw this.fault(node, `"${text}" is neither true nor false`);
+      throw this.errorAt(node, `"${text}" is neither true nor false`);
     }
-    if (text.trim() === '' || Number.isNaN(Number(text))) throw this.fault(node, `"${text}" is not a number`);
+    if (text.trim() === '' || Number.isNaN(Number(text))) throw this.errorAt(node, `"${text}" is not a number`);
     // Use the source text unless the value is a safe integer, because YAML rounds large numbers.
     return Number.isSafeInteger(node.value) ? node.value : text;
   }
@@ -103,7 +103,7 @@ export class MessageReader {
     const names = [...type.numberOf.keys()].filter((name) => name !== 'UNKNOWN');
     const meant = findNearest(text.toUpperCase(), names);
     const known = names.length > MAX_NAMES ? '' : `: there are ${names.join(', ')}`;
-    throw this.fault(node, `there is no "${text}"${meant === undefined ? known : `. Did you mean "${meant}"?`}`);
+    throw this.errorAt(node, `there is no "${text}"${meant === undefined ? known : `. Did you mean "${meant}"?`}`);
   }
 }
 
@@ -114,10 +114,10 @@ function nameOf({ fullName }: MessageType<object>): string {
 
 /** Describes an unknown field and suggests the closest one, also for spellings such as `taskId` and `task-id`. */
 function unknownField(name: string, type: MessageType<object>): string {
-  const usual = name
+  const snakeCase = name
     .replaceAll(/(?<=[a-z])[A-Z]/g, '_$&')
     .replaceAll('-', '_')
     .toLowerCase();
-  const meant = findNearest(usual, [...type.byName.keys()]);
+  const meant = findNearest(snakeCase, [...type.byName.keys()]);
   return `"${name}" is not a field here${meant === undefined ? '' : `. Did you mean "${meant}"?`}`;
 }

@@ -14,23 +14,23 @@ import { encodeRanges } from '../../offers/resources/value-text.js';
 import type * as master from '../../wire/gen/master.js';
 import type * as extension from '../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import type { Need } from './launch-part.js';
-import { wishOf } from './runtime-agents.js';
-import { type Amounts, NAMES, plainResource } from './task-resources.js';
+import type { PlacementRequirements } from './launch-part.js';
+import { requiredCapabilitiesOf } from './runtime-agents.js';
+import { type Amounts, STANDARD_RESOURCE_NAMES, plainResource } from './task-resources.js';
 
 /** Maximum number of reasons in a message. */
 const MAX_REASONS = 3;
 const MAX_PORTS = 16;
 
 /** Returns the explanation. `frameworkId` identifies the waiting framework, once it has subscribed. */
-export async function explainNoFit(client: OperatorClient, request: Need, frameworkId?: string): Promise<string> {
+export async function explainNoFit(client: OperatorClient, request: PlacementRequirements, frameworkId?: string): Promise<string> {
   const { amounts, onLoan, others, role } = request;
   const size = `${onLoan === true ? 'revocable ' : ''}${amountsText(amounts)}${others === undefined ? '' : `; ${others}`}`;
   const asked = `asked for ${size}${role === '*' ? '' : ` in role ${role}`}${placeText(request)}`;
   const wantedPorts = [...request.network.ports.flatMap(({ hostPort }) => hostPort ?? []), ...portsOf(others)];
   try {
     const ofPorts = wantedPorts.length === 0 ? undefined : describePorts(await client.getAgents(), wantedPorts);
-    return `${asked}. ${ofPorts ?? (await askMaster(client, request, frameworkId))}`;
+    return `${asked}. ${ofPorts ?? (await queryMaster(client, request, frameworkId))}`;
   } catch (error) {
     if (!(error instanceof MesoError)) throw error;
     return `${asked}. The master does not say why (${error.message}).`;
@@ -48,8 +48,8 @@ function portsOf(others: Resources | undefined): readonly number[] {
 }
 
 /** Describes the required containerizer and networks, which the master does not track. */
-function placeText(request: Need): string {
-  const { networks = [], runtime } = wishOf(request) ?? {};
+function placeText(request: PlacementRequirements): string {
+  const { networks = [], runtime } = requiredCapabilitiesOf(request) ?? {};
   const wanted = [
     ...(runtime === undefined ? [] : [`--containerizers=${runtime}`]),
     ...networks.map((name) => `the network ${name}`),
@@ -57,7 +57,7 @@ function placeText(request: Need): string {
   return wanted.length === 0 ? '' : ` on an agent with ${wanted.join(' and ')}`;
 }
 
-async function askMaster(client: OperatorClient, request: Need, frameworkId?: string): Promise<string> {
+async function queryMaster(client: OperatorClient, request: PlacementRequirements, frameworkId?: string): Promise<string> {
   const of = frameworkId === undefined ? {} : { framework_id: { value: frameworkId } };
   try {
     return describeWhy(await client.why({ ...of, role: request.role, resources: wanted(request) }));
@@ -68,7 +68,7 @@ async function askMaster(client: OperatorClient, request: Need, frameworkId?: st
 }
 
 /** Returns the `mesoctl why` command that explains the same request for each agent. */
-export function whyCommand(request: Need): string {
+export function whyCommand(request: PlacementRequirements): string {
   const { amounts, onLoan, role } = request;
   const ports = countPorts(request);
   const size = namedOf(amounts).flatMap(([name, amount]) => [`--${name}`, `${formatExactAmounts(name, amount)[0]}`]);
@@ -82,8 +82,8 @@ export function whyCommand(request: Need): string {
  * followed by its first step.
  */
 export function describeWhy({ summary, reasons = [], first_step }: extension.Response_Why): string {
-  const told = reasons.slice(0, MAX_REASONS).map(({ message }) => message);
-  const sentence = told.length === 0 ? summary.replace(/\.$/, '') : told.join('; ');
+  const messages = reasons.slice(0, MAX_REASONS).map(({ message }) => message);
+  const sentence = messages.length === 0 ? summary.replace(/\.$/, '') : messages.join('; ');
   return [`${sentence}.`, first_step].filter(Boolean).join(' ');
 }
 
@@ -93,7 +93,7 @@ export function describeAgents(agents: readonly master.Response_GetAgents_Agent[
   if (active.length === 0) return 'The cluster has no agents.';
   const free = active.map((agent) => ({ name: agent.agent_info.hostname, amounts: freeOf(agent) }));
   const best = free.reduce((left, right) => (fitOf(right.amounts, asked) > fitOf(left.amounts, asked) ? right : left));
-  const short = NAMES.filter((name) => (best.amounts[name] ?? 0) < (asked[name] ?? 0));
+  const short = STANDARD_RESOURCE_NAMES.filter((name) => (best.amounts[name] ?? 0) < (asked[name] ?? 0));
   const lack =
     short.length === 0 ? 'which would do: it may be offered to others now' : `too little ${short.join(', ')}`;
   return `Of ${active.length} agents the best, ${best.name}, has ${amountsText(best.amounts)}, ${lack}.`;
@@ -143,7 +143,7 @@ export function amountsText(amounts: Amounts): string {
 
 /** Lists the amounts by name, omitting disk and GPUs if they are zero. */
 function namedOf(amounts: Amounts) {
-  const named = NAMES.map((name) => [name, amounts[name] ?? 0] as const);
+  const named = STANDARD_RESOURCE_NAMES.map((name) => [name, amounts[name] ?? 0] as const);
   return named.filter(([name, amount]) => name === 'cpus' || name === 'mem' || amount > 0);
 }
 
@@ -169,16 +169,16 @@ function amountsOf(resources: readonly mesos.Resource[]): Amounts {
 
 /** Returns the smallest available fraction of any requested resource, capped at 1. */
 function fitOf(free: Amounts, asked: Amounts): number {
-  const parts = NAMES.map((name) => [free[name] ?? 0, asked[name] ?? 0] as const);
+  const parts = STANDARD_RESOURCE_NAMES.map((name) => [free[name] ?? 0, asked[name] ?? 0] as const);
   return Math.min(1, ...parts.filter(([, amount]) => amount > 0).map(([left, amount]) => left / amount));
 }
 
-function countPorts({ network, others }: Need): number {
+function countPorts({ network, others }: PlacementRequirements): number {
   return network.ports.length + (others?.quantities().get('ports') ?? 0);
 }
 
 /** Returns the total requested resources, ignoring reservations. */
-function wanted(request: Need): mesos.Resource[] {
+function wanted(request: PlacementRequirements): mesos.Resource[] {
   const { amounts, onLoan, others } = request;
   const sums = new Map<string, number>(others?.quantities());
   for (const [name, amount] of namedOf(amounts)) sums.set(name, (sums.get(name) ?? 0) + amount);

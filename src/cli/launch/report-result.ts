@@ -4,7 +4,7 @@ import { sh } from '../../base/text/shell-word.js';
 import { formatAddress } from '../../net/address.js';
 import { CommandFailure } from '../command-failure.js';
 import { incompleteTaskOutput } from '../lost-output.js';
-import { describePorts, type TaskPlace } from './task-place.js';
+import { describePorts, type TaskPlacement } from './task-place.js';
 import type { TaskRunResult } from './task-run.js';
 
 const COULD_NOT_RUN = 125;
@@ -45,10 +45,10 @@ function exitStatusOf(result: TaskRunResult): number {
 }
 
 /** Describes where detached tasks run and how to manage them. `isEncrypted` means that the agents use HTTPS. */
-export function describePlaces(places: readonly TaskPlace[], isEncrypted: boolean): string {
+export function describePlacements(places: readonly TaskPlacement[], isEncrypted: boolean): string {
   const [first] = places;
   if (first === undefined) return '';
-  if (places.length === 1) return describePlace(first, isEncrypted);
+  if (places.length === 1) return describePlacement(first, isEncrypted);
   return [
     ...places.flatMap((place) => [whereText(place, isEncrypted), ...describePorts(place).map((line) => `  ${line}`)]),
     `  output: ${sh`mesoctl task logs -f ${first.taskId}`}`,
@@ -57,7 +57,7 @@ export function describePlaces(places: readonly TaskPlace[], isEncrypted: boolea
 }
 
 /** Describes where a detached task runs and how to manage it. */
-function describePlace(place: TaskPlace, isEncrypted: boolean): string {
+function describePlacement(place: TaskPlacement, isEncrypted: boolean): string {
   return [
     whereText(place, isEncrypted),
     `  framework ${place.frameworkId}, agent ${place.agentId}`,
@@ -67,7 +67,7 @@ function describePlace(place: TaskPlace, isEncrypted: boolean): string {
   ].join('\n');
 }
 
-function whereText({ agent, hostname, taskId }: TaskPlace, isEncrypted: boolean): string {
+function whereText({ agent, hostname, taskId }: TaskPlacement, isEncrypted: boolean): string {
   if (agent === undefined) return `${taskId} runs on ${hostname}`;
   return `${taskId} runs on ${hostname} (${isEncrypted ? 'https' : 'http'}://${formatAddress(agent)})`;
 }

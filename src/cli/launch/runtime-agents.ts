@@ -1,6 +1,6 @@
 /** Queries agents for capabilities that offers do not show: the containerizer for `--runtime`, and named networks. */
 import { type AgentClient, addressOfOffer } from '../../client/agent-client.js';
-import { type AgentPlace, openAgent } from '../../client/agent-place.js';
+import { type AgentEndpoint, createAgentClient } from '../../client/agent-place.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import { formatAddress } from '../../net/address.js';
 import type * as master from '../../wire/gen/master.js';
@@ -9,24 +9,24 @@ import type { Runtime } from './runtime-request.js';
 import type { TaskRequest } from './task-request.js';
 
 /** The agent capabilities that a task requires. */
-export interface AgentWish {
+export interface RequiredAgentCapabilities {
   /** Undefined means the default containerizer, which every agent has. */
   readonly runtime: Runtime | undefined;
   /** Names of the container networks that the agent must provide. */
   readonly networks: readonly string[];
 }
 
-type Ask = (agent: AgentPlace, wish: AgentWish) => Promise<boolean>;
+type CapabilityCheck = (agent: AgentEndpoint, required: RequiredAgentCapabilities) => Promise<boolean>;
 
-const AT_ONCE = 16;
-const PATIENCE_MS = 2_000;
+const MAX_CONCURRENT_CHECKS = 16;
+const TIMEOUT_MS = 2_000;
 const FLAG = 'containerizers';
 
 /**
  * Returns a task's required capabilities, or undefined if any agent will do. Docker networks are excluded, because the
  * agent does not manage them.
  */
-export function wishOf({ network, runtime }: Pick<TaskRequest, 'network' | 'runtime'>): AgentWish | undefined {
+export function requiredCapabilitiesOf({ network, runtime }: Pick<TaskRequest, 'network' | 'runtime'>): RequiredAgentCapabilities | undefined {
   const networks = runtime?.name === 'docker' ? [] : network.names;
   return runtime === undefined && networks.length === 0 ? undefined : { runtime: runtime?.name, networks };
 }
@@ -37,9 +37,9 @@ export function wishOf({ network, runtime }: Pick<TaskRequest, 'network' | 'runt
  */
 export async function chooseOffer(
   offers: Iterable<mesos.Offer>,
-  wish: AgentWish,
+  required: RequiredAgentCapabilities,
   master: Pick<OperatorClient, 'getAgents'>,
-  ask: Ask,
+  check: CapabilityCheck,
 ): Promise<mesos.Offer | undefined> {
   const looked: mesos.Offer[] = [];
   const noted = function* () {
@@ -48,37 +48,37 @@ export async function chooseOffer(
       yield offer;
     }
   };
-  const able = await findAble(noted(), placeOfOffer, wish, ask);
+  const able = await findCapable(noted(), placeOfOffer, required, check);
   const [first] = looked;
   if (able !== undefined || first === undefined) return able;
   const offered = new Set(looked.map(({ agent_id }) => agent_id.value));
   const agents = await master.getAgents().catch(() => []);
   const others = agents.filter(({ active, agent_info: { id } }) => active && !offered.has(id?.value ?? ''));
-  return (await findAble(others, placeOfAgent, wish, ask)) === undefined ? first : undefined;
+  return (await findCapable(others, placeOfAgent, required, check)) === undefined ? first : undefined;
 }
 
 /** Returns a capability check that queries each agent only once for identical tasks. */
-export function askingOnce(cluster: Pick<OperatorClient, 'accessToAgent'>): Ask {
+export function cachedCapabilityCheck(cluster: Pick<OperatorClient, 'accessToAgent'>): CapabilityCheck {
   const answers = new Map<string, Promise<boolean>>();
-  return (agent, wish) => {
-    const key = `${formatAddress(agent)} ${JSON.stringify(wish)}`;
-    const answer = answers.get(key) ?? askAgent(cluster, agent, wish);
+  return (agent, required) => {
+    const key = `${formatAddress(agent)} ${JSON.stringify(required)}`;
+    const answer = answers.get(key) ?? hasCapabilities(cluster, agent, required);
     answers.set(key, answer);
     return answer;
   };
 }
 
-async function findAble<T>(
+async function findCapable<T>(
   places: Iterable<T>,
-  placeOf: (one: T) => AgentPlace | undefined,
-  wish: AgentWish,
-  ask: Ask,
+  placeOf: (one: T) => AgentEndpoint | undefined,
+  required: RequiredAgentCapabilities,
+  check: CapabilityCheck,
 ): Promise<T | undefined> {
-  for (const asked of groupsOf(places, AT_ONCE)) {
+  for (const asked of groupsOf(places, MAX_CONCURRENT_CHECKS)) {
     const answers = await Promise.all(
       asked.map(async (one) => {
         const place = placeOf(one);
-        return place !== undefined && ask(place, wish);
+        return place !== undefined && check(place, required);
       }),
     );
     const able = asked.find((_, i) => answers[i]);
@@ -97,25 +97,25 @@ function* groupsOf<T>(items: Iterable<T>, size: number): Generator<readonly T[]>
   if (group.length > 0) yield group;
 }
 
-function placeOfOffer(offer: mesos.Offer): AgentPlace | undefined {
+function placeOfOffer(offer: mesos.Offer): AgentEndpoint | undefined {
   const address = addressOfOffer(offer);
   return address && { ...address, agentId: offer.agent_id.value };
 }
 
 /** Extracts an agent's address from its libprocess PID, such as `slave(1)@10.0.0.4:5051`. */
-function placeOfAgent({ agent_info, pid }: master.Response_GetAgents_Agent): AgentPlace | undefined {
+function placeOfAgent({ agent_info, pid }: master.Response_GetAgents_Agent): AgentEndpoint | undefined {
   const [, host, port] = /@\[?([^\]]+)\]?:(\d+)$/.exec(pid ?? '') ?? [];
   const agentId = agent_info.id?.value ?? '';
   return host === undefined ? undefined : { agentId, host, port: Number(port) };
 }
 
 /** Whether the agent has the capabilities. Returns false if it does not respond. */
-async function askAgent(
+async function hasCapabilities(
   cluster: Pick<OperatorClient, 'accessToAgent'>,
-  agent: AgentPlace,
-  { networks, runtime }: AgentWish,
+  agent: AgentEndpoint,
+  { networks, runtime }: RequiredAgentCapabilities,
 ): Promise<boolean> {
-  const client = openAgent(cluster, agent, { timeoutMs: PATIENCE_MS });
+  const client = createAgentClient(cluster, agent, { timeoutMs: TIMEOUT_MS });
   try {
     if (runtime !== undefined && !(await findRuntimes(client)).includes(runtime)) return false;
     if (networks.length === 0) return true;

@@ -2,7 +2,7 @@
 
 import { needsDockerEngine } from '../../wire/docker-parameters.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { badFlag } from '../bad-flag.js';
+import { invalidFlagError } from '../bad-flag.js';
 import type { ImageInput } from './image-request.js';
 import { portMappingsOf, type TaskNetwork } from './task-network.js';
 
@@ -34,12 +34,12 @@ export function parseRuntime(input: RuntimeInput): RuntimeRequest | undefined {
     if (dockerParams.length === 0) return undefined;
     const hasDockerSemantics = image !== undefined && input.imageSemantics !== 'mesos';
     if (hasDockerSemantics && !dockerParams.map(parseParameter).some(needsDockerEngine)) return undefined;
-    throw badFlag('--docker-param', 'is for containers of an engine: add --runtime docker');
+    throw invalidFlagError('--docker-param', 'is for containers of an engine: add --runtime docker');
   }
-  if (image === undefined) throw badFlag('--runtime', `a container of ${runtime} needs --image`);
+  if (image === undefined) throw invalidFlagError('--runtime', `a container of ${runtime} needs --image`);
   if (imageSecret !== undefined)
-    throw badFlag('--image-secret-file', `${runtime} has the credentials of the agent: see its --docker-config`);
-  if (runtime === 'docker' && networks.length > 1) throw badFlag('--network', 'an engine takes one');
+    throw invalidFlagError('--image-secret-file', `${runtime} has the credentials of the agent: see its --docker-config`);
+  if (runtime === 'docker' && networks.length > 1) throw invalidFlagError('--network', 'an engine takes one');
   const given = dockerParams.map(parseParameter);
   if (runtime === 'lxc') return { name: runtime, parameters: [{ key: 'runtime', value: runtime }, ...given] };
   return { name: runtime, parameters: user === undefined ? given : [{ key: 'user', value: user }, ...given] };
@@ -47,7 +47,7 @@ export function parseRuntime(input: RuntimeInput): RuntimeRequest | undefined {
 
 export function parseParameter(text: string): mesos.Parameter {
   const [, key, value = ''] = /^(?:--)?([^=\s]+)=(.*)$/s.exec(text) ?? [];
-  if (key === undefined) throw badFlag('--docker-param', `${JSON.stringify(text)} is not KEY=VALUE, as in shm-size=1g`);
+  if (key === undefined) throw invalidFlagError('--docker-param', `${JSON.stringify(text)} is not KEY=VALUE, as in shm-size=1g`);
   return { key, value };
 }
 
@@ -55,7 +55,7 @@ export function parseParameter(text: string): mesos.Parameter {
  * Passes all words to the image's entry point, like `docker run`. A single word with whitespace is a shell command,
  * unless an entry point is given.
  */
-export function commandForEngine(words: readonly string[], { parameters }: RuntimeRequest): mesos.CommandInfo {
+export function commandForDocker(words: readonly string[], { parameters }: RuntimeRequest): mesos.CommandInfo {
   const [value, ...rest] = words;
   if (value === undefined) return { shell: false };
   const isLine = words.length === 1 && /\s/.test(value) && !parameters.some(({ key }) => key === 'entrypoint');

@@ -1,11 +1,11 @@
 /** Implements `task launch -i` and `-t`, which connect the user's streams to the launched task. */
 import { MesoError } from '../../base/error.js';
-import type { SessionPlace } from '../../client/container-session.js';
+import type { SessionEndpoint } from '../../client/container-session.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { INPUT_LABEL } from '../../wire/launch-label.js';
 import type { Output } from '../task/output.js';
 import { sizeOfTerminal } from '../task/own-terminal.js';
-import { passOnInput } from '../task/relay-session.js';
+import { forwardStdin } from '../task/relay-session.js';
 import { relayTerminal } from '../task/relay-terminal.js';
 
 export interface TaskConsole {
@@ -16,7 +16,7 @@ export interface TaskConsole {
   /**
    * Connects to the running task until it terminates or `over` aborts. Resolves to false if no output was displayed.
    */
-  join(address: SessionPlace, containerId: mesos.ContainerID, over: AbortSignal): Promise<boolean>;
+  join(address: SessionEndpoint, containerId: mesos.ContainerID, over: AbortSignal): Promise<boolean>;
 }
 
 export interface ConsoleFlags {
@@ -66,7 +66,7 @@ export function openTaskConsole(
     showsOutput: false,
     task: { labels: { labels: [INPUT_LABEL] } },
     join: async (address, containerId, over) => {
-      const stop = passOnInput(address, containerId, () => {
+      const stop = forwardStdin(address, containerId, () => {
         if (over.aborted) return;
         say('the connection to the agent was lost, and some of the input with it');
         onInputLost();

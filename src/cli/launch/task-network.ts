@@ -2,7 +2,7 @@
 
 import { isHostname } from '../../base/text/hostname.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { badFlag } from '../bad-flag.js';
+import { invalidFlagError } from '../bad-flag.js';
 
 /** The unparsed network flags. */
 export interface NetworkInput {
@@ -26,7 +26,7 @@ export interface TaskNetwork {
 }
 
 /** Docker's name for the host network. No container network can have this name. */
-const NETWORK_OF_MACHINE = 'host';
+const HOST_NETWORK_NAME = 'host';
 /** The built-in network, which needs no plugin or configuration. */
 const DEFAULT_NETWORK = 'bridge';
 const PORT = /^(?:(\d{1,5}):)?(\d{1,5})(?:\/(tcp|udp))?$/i;
@@ -39,9 +39,9 @@ export function parseTaskNetwork({ hostname, networks = [], publish = [] }: Netw
       (other, i) => i < at && hostPort !== undefined && other.hostPort === hostPort && other.protocol === protocol,
     ),
   );
-  if (twice !== undefined) throw badFlag('--publish', `port ${twice.hostPort} is published twice`);
+  if (twice !== undefined) throw invalidFlagError('--publish', `port ${twice.hostPort} is published twice`);
   if (hostname !== undefined && !isHostname(hostname))
-    throw badFlag(
+    throw invalidFlagError(
       '--hostname',
       `${JSON.stringify(hostname)} is no name of a machine: letters, digits, dashes and dots`,
     );
@@ -52,10 +52,10 @@ function parseNames(networks: readonly string[], isPublished: boolean): readonly
   if (networks.length === 0) return isPublished ? [DEFAULT_NETWORK] : [];
   const wrong = networks.find((name, at) => name.trim() === '' || networks.indexOf(name) < at);
   if (wrong !== undefined)
-    throw badFlag('--network', wrong.trim() === '' ? 'a network has a name' : `${wrong} is named twice`);
-  if (!networks.includes(NETWORK_OF_MACHINE)) return networks;
-  if (networks.length > 1) throw badFlag('--network', 'host is the network of the machine: it goes with no other');
-  if (isPublished) throw badFlag('--publish', 'in the network of the machine every port is published as it is');
+    throw invalidFlagError('--network', wrong.trim() === '' ? 'a network has a name' : `${wrong} is named twice`);
+  if (!networks.includes(HOST_NETWORK_NAME)) return networks;
+  if (networks.length > 1) throw invalidFlagError('--network', 'host is the network of the machine: it goes with no other');
+  if (isPublished) throw invalidFlagError('--publish', 'in the network of the machine every port is published as it is');
   return [];
 }
 
@@ -64,7 +64,7 @@ function parsePublished(text: string): PublishedPort {
   const hostPort = host === undefined ? undefined : Number(host);
   const containerPort = Number(container);
   if (container === undefined || !isPort(containerPort) || (hostPort !== undefined && !isPort(hostPort)))
-    throw badFlag('--publish', `${JSON.stringify(text)} is not PORT or PORT_OF_MACHINE:PORT, /udp behind it if it is`);
+    throw invalidFlagError('--publish', `${JSON.stringify(text)} is not PORT or PORT_OF_MACHINE:PORT, /udp behind it if it is`);
   return { hostPort, containerPort, protocol: protocol.toLowerCase() === 'udp' ? 'udp' : 'tcp' };
 }
 

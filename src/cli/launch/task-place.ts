@@ -2,7 +2,7 @@
 import { type Address, hostAndPort } from '../../net/address.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 
-export interface TaskPlace {
+export interface TaskPlacement {
   readonly taskId: string;
   readonly frameworkId: string;
   readonly agentId: string;
@@ -15,9 +15,9 @@ export interface TaskPlace {
 }
 
 /** Describes each published port, such as `10.0.0.4:31005 leads to port 80 of web.11d0`. */
-export function describePorts({ agent, hostname, published = [], taskId }: TaskPlace): readonly string[] {
+export function describePorts({ agent, hostname, published = [], taskId }: TaskPlacement): readonly string[] {
   return published.map(({ container_port, host_port, protocol }) => {
-    const way = hostAndPort(agent?.host ?? hostname, host_port);
-    return `${way}${protocol === 'udp' ? ' (udp)' : ''} leads to port ${container_port} of ${taskId}`;
+    const address = hostAndPort(agent?.host ?? hostname, host_port);
+    return `${address}${protocol === 'udp' ? ' (udp)' : ''} leads to port ${container_port} of ${taskId}`;
   });
 }

@@ -2,11 +2,11 @@
 import { withImageOptions } from '../../services/spec/image-options.js';
 import type { DockerSemantics } from '../../wire/docker-semantics.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { badFlag } from '../bad-flag.js';
-import { commandOf } from '../task/command-words.js';
+import { invalidFlagError } from '../bad-flag.js';
+import { commandFromArgs } from '../task/command-words.js';
 import { type ImageInput, parseImageOptions } from './image-request.js';
 import {
-  commandForEngine,
+  commandForDocker,
   parseParameter,
   parseRuntime,
   type RuntimeInput,
@@ -41,16 +41,16 @@ export function parseTaskProcess(input: ProcessInput): TaskProcess {
     return imageProcess(input, parameters);
   const flag = parameters[0]?.key ?? (areWordsArguments ? 'args' : hostUser && 'host-user');
   if (flag !== undefined)
-    throw badFlag(`--${flag}`, 'it needs --image, without --runtime lxc or --image-semantics mesos');
-  return { command: { ...commandOf(words), user }, runtime, frameworkUser: user };
+    throw invalidFlagError(`--${flag}`, 'it needs --image, without --runtime lxc or --image-semantics mesos');
+  return { command: { ...commandFromArgs(words), user }, runtime, frameworkUser: user };
 }
 
 function engineProcess(input: ProcessInput, runtime: RuntimeRequest): TaskProcess {
   const { areWordsArguments, hostUser = 'root', imageSemantics, words } = input;
   if (hostUser !== 'root')
-    throw badFlag('--host-user', 'a Docker engine cannot confine a container to a host user: leave out --runtime');
+    throw invalidFlagError('--host-user', 'a Docker engine cannot confine a container to a host user: leave out --runtime');
   return {
-    command: areWordsArguments === true ? argumentsOf(words) : commandForEngine(words, runtime),
+    command: areWordsArguments === true ? argumentsOf(words) : commandForDocker(words, runtime),
     runtime,
     dockerSemantics:
       imageSemantics === 'mesos' ? undefined : { parameters: [], usesImageHealthCheck: runsDefaultCommand(input) },
@@ -62,7 +62,7 @@ function imageProcess(input: ProcessInput, options: readonly mesos.Parameter[]):
   const { areWordsArguments, hostUser, user, words } = input;
   const given = (input.dockerParams ?? []).map(parseParameter);
   const hasEntrypoint = [...options, ...given].some(({ key }) => key === 'entrypoint');
-  const command = areWordsArguments === true || hasEntrypoint ? argumentsOf(words) : commandOf(words);
+  const command = areWordsArguments === true || hasEntrypoint ? argumentsOf(words) : commandFromArgs(words);
   const parameters = [
     ...(user === undefined ? [] : [{ key: 'user', value: user }]),
     ...options,

@@ -15,10 +15,10 @@ import type { RuntimeRequest } from './runtime-request.js';
 import { parseTaskFile } from './task-file.js';
 import { type NetworkInput, parseTaskNetwork, type TaskNetwork } from './task-network.js';
 import { type ProcessInput, parseTaskProcess } from './task-process.js';
-import { parseTaskResources, type ResourceInput, type WantedResources } from './task-resources.js';
+import { parseTaskResources, type ResourceInput, type RequestedResources } from './task-resources.js';
 import { parseTaskVolume } from './task-volume.js';
 
-export interface TaskRequest extends WantedResources {
+export interface TaskRequest extends RequestedResources {
   readonly name: string;
   readonly command: mesos.CommandInfo;
   readonly image?: mesos.Image | undefined;
@@ -61,7 +61,7 @@ export interface TaskRequestInput extends NetworkInput, ResourceInput, ProcessIn
   readonly killAfter?: string | undefined;
 }
 
-export interface Surroundings {
+export interface CallerEnvironment {
   readonly userName: string;
   readonly env: Readonly<Record<string, string | undefined>>;
 }
@@ -71,7 +71,7 @@ const NS_PER_MS = 1e6;
 const MAX_NAME_CHARS = 200;
 
 /** Throws BAD_INPUT naming the flag. */
-export function parseTaskRequest(input: TaskRequestInput, { userName, env }: Surroundings): TaskRequest {
+export function parseTaskRequest(input: TaskRequestInput, { userName, env }: CallerEnvironment): TaskRequest {
   const [first] = input.words;
   if (input.image === undefined ? first === undefined || first === '' : first === '')
     throw new MesoError('BAD_INPUT', 'nothing to run: write -- and then the command', {
@@ -164,8 +164,8 @@ function isDirectory(image: string, runtime: TaskRequestInput['runtime']): boole
 
 function volumesOf(input: TaskRequestInput): readonly mesos.Volume[] | undefined {
   const { image, runtime, volumeDriver: driver, volumes } = input;
-  const surroundings = { hasImage: image !== undefined, driver, allowsNames: runtime === 'docker' };
-  return volumes?.map((volume) => checkFlag('--volume', parseTaskVolume(volume, surroundings)));
+  const volumeOptions = { hasImage: image !== undefined, driver, allowsNames: runtime === 'docker' };
+  return volumes?.map((volume) => checkFlag('--volume', parseTaskVolume(volume, volumeOptions)));
 }
 
 /** Derives the default task name from the program, or from the image if the words are arguments of its ENTRYPOINT. */
@@ -195,7 +195,7 @@ function nameOfProgram(words: readonly string[]): string {
  * Converts a name to a task ID prefix that is safe in paths and shells: `été` becomes `ete`, and `/q/logs` becomes
  * `q-logs`.
  */
-export function idWordOf(name: string): string {
+export function taskIdPrefixOf(name: string): string {
   return asciiWordOf(name.normalize('NFKD').replaceAll(/\p{M}/gu, '')).slice(0, 100);
 }
 

@@ -6,7 +6,7 @@ import { parseResourceList } from '../../offers/resources/resource-text.js';
 import { Resources } from '../../offers/resources/resources.js';
 import { isAllocatableToRole } from '../../offers/resources/roles.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { badFlag, checkFlag } from '../bad-flag.js';
+import { invalidFlagError, checkFlag } from '../bad-flag.js';
 
 /** Standard resource amounts: CPUs in cores, and memory and disk in MB. */
 export interface Amounts {
@@ -28,7 +28,7 @@ export interface ResourceInput {
   readonly role: string;
 }
 
-export interface WantedResources {
+export interface RequestedResources {
   readonly amounts: Amounts;
   /** Any resources other than the four standard amounts, such as ports, reservations and volumes. */
   readonly others?: Resources | undefined;
@@ -40,13 +40,13 @@ export const DEFAULT_MEM = '256';
 export const DEFAULT_DISK = '0';
 
 const MIN_CPUS = 0.001;
-export const NAMES = ['cpus', 'mem', 'disk', 'gpus'] as const;
+export const STANDARD_RESOURCE_NAMES = ['cpus', 'mem', 'disk', 'gpus'] as const;
 
 /** Throws BAD_INPUT naming the flag. */
-export function parseTaskResources(input: ResourceInput): WantedResources {
+export function parseTaskResources(input: ResourceInput): RequestedResources {
   const listed = input.resources === undefined ? [] : checkFlag('--resources', parseListed(input.resources));
-  const twice = NAMES.find((name) => input[name] !== undefined && listed.some((resource) => resource.name === name));
-  if (twice !== undefined) throw badFlag('--resources', `it has ${twice}, and so has --${twice}: write it once`);
+  const twice = STANDARD_RESOURCE_NAMES.find((name) => input[name] !== undefined && listed.some((resource) => resource.name === name));
+  if (twice !== undefined) throw invalidFlagError('--resources', `it has ${twice}, and so has --${twice}: write it once`);
   const { cpus = DEFAULT_CPUS, disk = DEFAULT_DISK, gpus, mem = DEFAULT_MEM } = input;
   const given: Amounts = {
     cpus: checkFlag('--cpus', parseCpus(cpus)),
@@ -62,7 +62,7 @@ export function completeResources(
   listed: readonly mesos.Resource[],
   role: string,
   given: Amounts = { cpus: Number(DEFAULT_CPUS), mem: Number(DEFAULT_MEM), disk: Number(DEFAULT_DISK) },
-): WantedResources | Rejection {
+): RequestedResources | Rejection {
   const all = Resources.of(listed);
   const foreign = all.entries.find(({ kind }) => !isAllocatableToRole(kind.reservationRole, role));
   if (foreign !== undefined) {
@@ -84,18 +84,18 @@ export function completeResources(
   };
 }
 
-/** Returns all requested resources. With `onLoan`, CPUs and memory are revocable. */
+/** Returns all requested resources. With `useRevocable`, CPUs and memory are revocable. */
 export function resourcesOf(
-  { amounts, others = Resources.empty }: WantedResources,
-  onLoan: boolean | undefined,
+  { amounts, others = Resources.empty }: RequestedResources,
+  useRevocable: boolean | undefined,
 ): Resources {
-  return Resources.of(NAMES.map((name) => plainResource(name, amounts[name] ?? 0, onLoan))).add(others);
+  return Resources.of(STANDARD_RESOURCE_NAMES.map((name) => plainResource(name, amounts[name] ?? 0, useRevocable))).add(others);
 }
 
 /** Builds a scalar resource. Only CPUs and memory can be revocable. */
-export function plainResource(name: string, value: number, onLoan: boolean | undefined): mesos.Resource {
-  const isLent = onLoan === true && (name === 'cpus' || name === 'mem');
-  return { name, type: 'SCALAR', scalar: { value }, ...(isLent ? { revocable: {} } : {}) };
+export function plainResource(name: string, value: number, useRevocable: boolean | undefined): mesos.Resource {
+  const isRevocable = useRevocable === true && (name === 'cpus' || name === 'mem');
+  return { name, type: 'SCALAR', scalar: { value }, ...(isRevocable ? { revocable: {} } : {}) };
 }
 
 function parseListed(text: string): readonly mesos.Resource[] | Rejection {

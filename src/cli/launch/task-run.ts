@@ -18,25 +18,25 @@ import { SchedulerClient } from '../../client/scheduler-client.js';
 import type { SchedulerEvent } from '../../client/scheduler-events.js';
 import type { Address } from '../../net/address.js';
 import { Resources } from '../../offers/resources/resources.js';
-import { widthOf } from '../../views/text/width.js';
+import { displayWidth } from '../../views/text/width.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { LAUNCH_LABEL } from '../../wire/launch-label.js';
 import type { Output } from '../task/output.js';
 import { outcomeOf, type TaskOutcome } from '../task/task-outcome.js';
 import { fillOffers } from './fill-offers.js';
-import { FitWatch } from './fit-watch.js';
+import { PlacementMonitor } from './fit-watch.js';
 import {
   type Launch,
   type LaunchPart,
   type PlacedPart,
-  wantedBy,
+  totalPartResources,
   withAttachedOutput,
   withNewIds,
 } from './launch-part.js';
 import { LaunchedTask, type LaunchedTaskOptions } from './launched-task.js';
-import { type AgentWish, askingOnce, chooseOffer } from './runtime-agents.js';
+import { type RequiredAgentCapabilities, cachedCapabilityCheck, chooseOffer } from './runtime-agents.js';
 import type { TaskConsole } from './task-console.js';
-import type { TaskPlace } from './task-place.js';
+import type { TaskPlacement } from './task-place.js';
 
 export interface TaskRunOptions extends Output {
   readonly masters: readonly Address[];
@@ -63,18 +63,18 @@ export type TaskRunResult =
   | {
       readonly kind: 'ended';
       readonly outcome: TaskOutcome;
-      readonly place: TaskPlace;
+      readonly place: TaskPlacement;
       /** Whether the task was killed, possibly because another task terminated. */
       readonly isKilled: boolean;
     }
-  | { readonly kind: 'detached'; readonly place: TaskPlace }
+  | { readonly kind: 'detached'; readonly place: TaskPlacement }
   /** No agent had enough free resources. */
   | { readonly kind: 'unplaced'; readonly error: MesoError }
   /** The run was interrupted before the launch, or stopped waiting for the task. */
-  | { readonly kind: 'left'; readonly place: TaskPlace | undefined };
+  | { readonly kind: 'left'; readonly place: TaskPlacement | undefined };
 
 /** The state of one part of the launch. */
-interface Progress {
+interface PartState {
   part: LaunchPart;
   launches: number;
   /** Empty while the part waits for an offer. */
@@ -98,7 +98,7 @@ const FAILOVER_TIMEOUT_S = 60;
 const DETACHED_FAILOVER_TIMEOUT_S = 365 * 86_400;
 const MAX_LAUNCHES = 5;
 /** An agent retries a status update after 10 s, and also when the scheduler reconnects. */
-const OWN_WORD_MS = 20_000;
+const AGENT_UPDATE_TIMEOUT_MS = 20_000;
 /** Maximum wait after a kill, in case the task's agent is unreachable. */
 const KILL_DEADLINE_MS = 60_000;
 const TEARDOWN_DEADLINE_MS = 2_000;
@@ -107,8 +107,8 @@ const LEAVE_DEADLINE_MS = 300;
 export class TaskRun {
   readonly #options: TaskRunOptions;
   readonly #client: SchedulerClient;
-  readonly #parts: readonly Progress[];
-  readonly #fit: FitWatch;
+  readonly #parts: readonly PartState[];
+  readonly #fit: PlacementMonitor;
   readonly #sharing: LaunchedTaskOptions['sharing'];
   /** Cancels the timers and waits of this run. */
   readonly #over = sharedController();
@@ -117,18 +117,18 @@ export class TaskRun {
   #lastEndMs = 0;
   #failure: Error | undefined;
   /** The last printed reason for a lost connection, so that retries do not repeat it. */
-  #lossTold: string | undefined;
+  #lastDisconnectReason: string | undefined;
 
   constructor(options: TaskRunOptions) {
     const { access, fitTimeoutMs: timeoutMs, launch, masters, say } = options;
-    const labels = launch.parts.flatMap(({ tasks }) => tasks.map(({ label }) => widthOf(label)));
+    const labels = launch.parts.flatMap(({ tasks }) => tasks.map(({ label }) => displayWidth(label)));
     this.#options = options;
     this.#sharing = labels.length > 1 ? { tasks: labels.length, labelWidth: Math.max(...labels) } : undefined;
     this.#client = new SchedulerClient({ access, masters, framework: frameworkOf(options) });
     const readsLogs = !options.detach && options.console?.showsOutput !== true;
     const parts = readsLogs ? launch.parts.map(withAttachedOutput) : launch.parts;
     this.#parts = parts.map((part) => ({ part, launches: 0, tasks: [] }));
-    this.#fit = new FitWatch({
+    this.#fit = new PlacementMonitor({
       openOperator: () => this.#openOperator(),
       timeoutMs,
       waiting: () => this.#waiting().map(({ part }) => part),
@@ -173,7 +173,7 @@ export class TaskRun {
     return [...this.#ends, ...others];
   }
 
-  #resultOfLive(place: TaskPlace): TaskRunResult {
+  #resultOfLive(place: TaskPlacement): TaskRunResult {
     return { kind: this.#options.detach && !this.#options.interrupt.aborted ? 'detached' : 'left', place };
   }
 
@@ -186,7 +186,7 @@ export class TaskRun {
     return this.#tracked().filter(({ result }) => result === undefined);
   }
 
-  #waiting(): readonly Progress[] {
+  #waiting(): readonly PartState[] {
     if (this.#options.interrupt.aborted) return [];
     return this.#parts.filter(({ tasks, unplaced }) => tasks.length === 0 && unplaced === undefined);
   }
@@ -213,11 +213,11 @@ export class TaskRun {
         return this.#reconcile();
       case 'DISCONNECTED': {
         const live = this.#live();
-        this.#beUnsure();
+        this.#markForReconciliation();
         const goesOn = live.length === 0 ? '' : live.length === 1 ? 'the task goes on, ' : 'the tasks go on, ';
         const reason = event.error.message.replace(/\.$/, '');
-        if (reason !== this.#lossTold) this.#options.say(`${reason}; ${goesOn}trying again`);
-        this.#lossTold = reason;
+        if (reason !== this.#lastDisconnectReason) this.#options.say(`${reason}; ${goesOn}trying again`);
+        this.#lastDisconnectReason = reason;
         return undefined;
       }
       default:
@@ -226,7 +226,7 @@ export class TaskRun {
   }
 
   async #onSubscribed(): Promise<void> {
-    this.#lossTold = undefined;
+    this.#lastDisconnectReason = undefined;
     this.#options.debug(`subscribed as framework ${this.#client.frameworkId?.value}`);
     if (this.#waiting().length > 0) this.#fit.start();
     if (this.#options.interrupt.aborted) await this.#kill();
@@ -244,16 +244,16 @@ export class TaskRun {
       }
       for (const [part, placed] of parts) this.#begin(waiting.get(part), placed);
       const operations = parts.map(([, { operation }]) => operation);
-      await this.#tell(this.#client.accept([offer.id], operations));
+      await this.#send(this.#client.accept([offer.id], operations));
     }
-    if (waiting.size > 0 && this.#waiting().length === 0) await this.#tell(this.#client.suppress());
-    if (unused.length > 0) await this.#tell(this.#client.decline(unused));
+    if (waiting.size > 0 && this.#waiting().length === 0) await this.#send(this.#client.suppress());
+    if (unused.length > 0) await this.#send(this.#client.decline(unused));
   }
 
   async #fill(offers: readonly mesos.Offer[], parts: readonly LaunchPart[]) {
     const operator = this.#openOperator();
-    const ask = askingOnce(operator);
-    const choose = (fitting: Iterable<mesos.Offer>, wish: AgentWish) => chooseOffer(fitting, wish, operator, ask);
+    const ask = cachedCapabilityCheck(operator);
+    const choose = (fitting: Iterable<mesos.Offer>, required: RequiredAgentCapabilities) => chooseOffer(fitting, required, operator, ask);
     return fillOffers(offers, parts, choose).finally(() => operator.close());
   }
 
@@ -266,9 +266,9 @@ export class TaskRun {
     return new OperatorClient({ access, masters });
   }
 
-  #begin(progress: Progress | undefined, { tasks }: PlacedPart): void {
+  #begin(progress: PartState | undefined, { tasks }: PlacedPart): void {
     if (progress === undefined) return;
-    const { console, debug, detach, ownWordMs = OWN_WORD_MS, say, write } = this.#options;
+    const { console, debug, detach, ownWordMs = AGENT_UPDATE_TIMEOUT_MS, say, write } = this.#options;
     const findAgent = (agentId: string) => {
       const operator = this.#openOperator();
       return findAgentAddress(operator, agentId).finally(() => operator.close());
@@ -289,7 +289,7 @@ export class TaskRun {
     const progress = this.#parts.find(({ tasks }) => tasks.some((tracked) => isAbout(status, tracked)));
     const tracked = progress?.tasks.find((one) => isAbout(status, one));
     if (progress === undefined || tracked === undefined || tracked.result !== undefined)
-      return this.#tell(this.#client.acknowledge(status));
+      return this.#send(this.#client.acknowledge(status));
     // The agent resends the unacknowledged update while the output is being drained.
     if (tracked.phase === 'ending') return undefined;
     const meaning = tracked.task.take(status);
@@ -300,7 +300,7 @@ export class TaskRun {
       void this.#onEnd(tracked, status).catch((error: unknown) => this.#fail(error));
       return undefined;
     }
-    await this.#tell(this.#client.acknowledge(status));
+    await this.#send(this.#client.acknowledge(status));
     if (meaning === 'never-there') return this.#onMissing(progress, tracked, status);
     if (status.state === 'TASK_RUNNING') tracked.phase = 'running';
     return this.#leaveIfOver();
@@ -309,29 +309,29 @@ export class TaskRun {
   /** Drains a terminated task's output and then acknowledges its update. Other tasks' events are handled meanwhile. */
   async #onEnd(tracked: Tracked, status: mesos.TaskStatus): Promise<void> {
     await tracked.task.drain();
-    await this.#tell(this.#client.acknowledge(status));
-    this.#settle(tracked, status);
+    await this.#send(this.#client.acknowledge(status));
+    this.#recordOutcome(tracked, status);
     await this.#leaveIfOver();
   }
 
   /** Retries a launch that never reached its agent, because the offer was rescinded or the master failed. */
-  async #onMissing(progress: Progress, tracked: Tracked, status: mesos.TaskStatus): Promise<void> {
+  async #onMissing(progress: PartState, tracked: Tracked, status: mesos.TaskStatus): Promise<void> {
     tracked.phase = 'missing';
     if (progress.tasks.some(({ phase }) => phase !== 'missing')) return;
     if (this.#options.interrupt.aborted) {
       for (const one of progress.tasks) this.#conclude(one, { kind: 'left', place: one.task.place });
     } else if (progress.launches >= MAX_LAUNCHES) {
-      for (const one of progress.tasks) this.#settle(one, { ...status, task_id: { value: one.task.place.taskId } });
+      for (const one of progress.tasks) this.#recordOutcome(one, { ...status, task_id: { value: one.task.place.taskId } });
     } else {
       progress.tasks = [];
       progress.part = withNewIds(progress.part);
       this.#fit.start();
-      await this.#tell(this.#client.revive());
+      await this.#send(this.#client.revive());
     }
     await this.#leaveIfOver();
   }
 
-  #settle(tracked: Tracked, status: mesos.TaskStatus): void {
+  #recordOutcome(tracked: Tracked, status: mesos.TaskStatus): void {
     const { task } = tracked;
     const outcome = { ...outcomeOf(status), isOutputLost: task.hasLostOutput };
     this.#conclude(tracked, { kind: 'ended', outcome, place: task.place, isKilled: status.state === 'TASK_KILLED' });
@@ -369,7 +369,7 @@ export class TaskRun {
     else await this.#teardown();
   }
 
-  #beUnsure(): void {
+  #markForReconciliation(): void {
     for (const tracked of this.#live()) tracked.isUnsure = true;
   }
 
@@ -379,7 +379,7 @@ export class TaskRun {
     const tasks = places.map(({ agentId, taskId }) => {
       return { task_id: { value: taskId }, agent_id: { value: agentId } };
     });
-    await this.#tell(this.#client.reconcile(tasks));
+    await this.#send(this.#client.reconcile(tasks));
   }
 
   async #onInterrupt(): Promise<void> {
@@ -400,13 +400,13 @@ export class TaskRun {
     if (!this.#client.isSubscribed) return;
     for (const { task } of this.#live()) {
       const { agentId, taskId } = task.place;
-      await this.#tell(this.#client.kill({ value: taskId }, { agentId: { value: agentId } }));
+      await this.#send(this.#client.kill({ value: taskId }, { agentId: { value: agentId } }));
     }
   }
 
   async #teardown(): Promise<void> {
     const deadlineMs = this.#options.leave.aborted ? LEAVE_DEADLINE_MS : TEARDOWN_DEADLINE_MS;
-    if (this.#client.isSubscribed) await Promise.race([this.#tell(this.#client.teardown()), pause(deadlineMs)]);
+    if (this.#client.isSubscribed) await Promise.race([this.#send(this.#client.teardown()), pause(deadlineMs)]);
     this.#client.close();
   }
 
@@ -414,13 +414,13 @@ export class TaskRun {
    * Awaits a scheduler call and logs its failure for debugging. The event stream recovers from a lost connection, after
    * which the tasks are reconciled.
    */
-  async #tell(call: Promise<void>): Promise<void> {
+  async #send(call: Promise<void>): Promise<void> {
     try {
       await call;
     } catch (error) {
       if (!(error instanceof MesoError)) throw error;
       this.#options.debug(error.message);
-      if (error.code === 'CONNECTION_LOST' || error.code === 'OUTCOME_UNKNOWN') this.#beUnsure();
+      if (error.code === 'CONNECTION_LOST' || error.code === 'OUTCOME_UNKNOWN') this.#markForReconciliation();
     }
   }
 }
@@ -430,7 +430,7 @@ function isAbout({ task_id }: mesos.TaskStatus, { task }: Tracked): boolean {
 }
 
 function frameworkOf({ detach, launch }: TaskRunOptions): mesos.FrameworkInfo {
-  const wanted = Resources.sum(launch.parts.map(wantedBy));
+  const wanted = Resources.sum(launch.parts.map(totalPartResources));
   return {
     user: launch.user,
     name: `mesoctl task launch ${launch.name}`,

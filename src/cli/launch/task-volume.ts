@@ -2,7 +2,7 @@
 import { type Rejection, reject } from '../../base/rejection.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 
-interface VolumeSurroundings {
+interface VolumeParseOptions {
   readonly hasImage: boolean;
   /** The volume driver that provides named volumes. */
   readonly driver?: string | undefined;
@@ -12,7 +12,7 @@ interface VolumeSurroundings {
 
 export function parseTaskVolume(
   text: string,
-  { driver, hasImage, allowsNames = false }: VolumeSurroundings,
+  { driver, hasImage, allowsNames = false }: VolumeParseOptions,
 ): mesos.Volume | Rejection {
   const [source = '', container_path = '', ...rights] = text.split(':');
   const [access = 'rw'] = rights;

@@ -11,11 +11,11 @@ import { namedNetworks } from '../../wire/named-networks.js';
 import { isSystemContainer } from '../../wire/system-container.js';
 import { validateTaskInfo } from '../../wire/validation/task.js';
 import { isMap, isSeq, type Node } from '../yaml.js';
-import { type Launch, type LaunchPart, type Need, newId, type TaskPlan } from './launch-part.js';
+import { type Launch, type LaunchPart, type PlacementRequirements, newId, type TaskPlan } from './launch-part.js';
 import { MessageReader } from './message-reader.js';
-import { completeResources, resourcesOf, type WantedResources } from './task-resources.js';
+import { completeResources, resourcesOf, type RequestedResources } from './task-resources.js';
 
-export interface WrittenLaunchOptions {
+export interface LaunchFileOptions {
   /** File name for messages. */
   readonly file: string;
   readonly role: string;
@@ -23,9 +23,9 @@ export interface WrittenLaunchOptions {
 }
 
 /** A task from the file and its placement requirements. */
-interface WrittenTask {
+interface FileTask {
   readonly plan: TaskPlan;
-  readonly need: Need;
+  readonly need: PlacementRequirements;
 }
 
 /** Maximum length of a group's label, which joins the names of its tasks. */
@@ -34,11 +34,11 @@ const MAX_LABEL = 60;
 type Item = Node | null | undefined;
 
 /** Throws BAD_INPUT. */
-export function parseWrittenLaunch(text: string, { file, role, userName }: WrittenLaunchOptions): Launch {
+export function parseLaunchFile(text: string, { file, role, userName }: LaunchFileOptions): Launch {
   const reader = new MessageReader(text, file);
   const root = reader.root;
   const items = isSeq(root) ? root.items.map((item) => item as Item) : [root];
-  if (items.length === 0 || root === null) throw reader.fault(root, 'there is no task in it');
+  if (items.length === 0 || root === null) throw reader.errorAt(root, 'there is no task in it');
   const ids = new Set<string>();
   const parts = items.map((item) => readPart(reader, item, role, ids));
   const [first, ...others] = parts;
@@ -52,9 +52,9 @@ function readPart(reader: MessageReader, item: Item, role: string, ids: Set<stri
     return { label: plan.label, need, tasks: [plan], isGroup: false };
   }
   const other = item.items.find(({ key }) => String(key) !== 'tasks');
-  if (other !== undefined) throw reader.fault(other.key as Item, `a group has "tasks" and no "${String(other.key)}"`);
+  if (other !== undefined) throw reader.errorAt(other.key as Item, `a group has "tasks" and no "${String(other.key)}"`);
   if (!isSeq(members) || members.items.length === 0)
-    throw reader.fault(members, '"tasks" is a list with a task or more');
+    throw reader.errorAt(members, '"tasks" is a list with a task or more');
   const tasks = members.items.map((member) => readTask(reader, member as Item, role, ids));
   const plans = tasks.map(({ plan }) => plan);
   return {
@@ -68,24 +68,24 @@ function readPart(reader: MessageReader, item: Item, role: string, ids: Set<stri
   };
 }
 
-function readTask(reader: MessageReader, item: Item, role: string, ids: Set<string>): WrittenTask {
+function readTask(reader: MessageReader, item: Item, role: string, ids: Set<string>): FileTask {
   const unnamed = { value: '' };
   const info = reader.read(item, mesos.TaskInfo, { task_id: unnamed, agent_id: unnamed });
   const { agent_id, resources = [], task_id, ...rest } = info;
   const at = (name: string) => reader.fieldOf(item, name);
   if (info.executor !== undefined)
-    throw reader.fault(at('executor'), 'executors are for frameworks: tasks here have a "command"');
-  if (info.command === undefined) throw reader.fault(at('command'), 'it has no "command"');
+    throw reader.errorAt(at('executor'), 'executors are for frameworks: tasks here have a "command"');
+  if (info.command === undefined) throw reader.errorAt(at('command'), 'it has no "command"');
   if (agent_id.value !== '')
-    throw reader.fault(at('agent_id'), 'the task goes where there is room: leave out "agent_id"');
+    throw reader.errorAt(at('agent_id'), 'the task goes where there is room: leave out "agent_id"');
   if (task_id.value !== '' && ids.has(task_id.value))
-    throw reader.fault(at('task_id'), `there are two tasks ${task_id.value}`);
+    throw reader.errorAt(at('task_id'), `there are two tasks ${task_id.value}`);
   ids.add(task_id.value);
   reader.check(item, validateTaskInfo({ ...info, task_id: task_id.value === '' ? { value: 'new' } : task_id }));
   const wanted = reader.check(at('resources'), wantedOf(resources, role));
   const { command, container, name } = info;
   return {
-    need: { ...wanted, ...surroundingsOf(container), role },
+    need: { ...wanted, ...containerRequirements(container), role },
     plan: {
       label: sanitize(name),
       wanted: resourcesOf(wanted, false),
@@ -98,12 +98,12 @@ function readTask(reader: MessageReader, item: Item, role: string, ids: Set<stri
 }
 
 /** Validates the listed resources and fills in the same defaults as the flags. */
-function wantedOf(listed: readonly mesos.Resource[], role: string): WantedResources | Rejection {
+function wantedOf(listed: readonly mesos.Resource[], role: string): RequestedResources | Rejection {
   const checked = checkResourceList(listed);
   return isRejection(checked) ? checked : completeResources(checked, role);
 }
 
-function surroundingsOf(container: mesos.ContainerInfo | undefined): Pick<Need, 'network' | 'runtime'> {
+function containerRequirements(container: mesos.ContainerInfo | undefined): Pick<PlacementRequirements, 'network' | 'runtime'> {
   const names = namedNetworks(container).flatMap(({ name }) => name ?? []);
   const name = isSystemContainer(container) ? 'lxc' : 'docker';
   return {
@@ -113,9 +113,9 @@ function surroundingsOf(container: mesos.ContainerInfo | undefined): Pick<Need, 
 }
 
 /** Sums the requirements of a group's tasks, which must all fit on one agent. */
-function needOfAll(tasks: readonly WrittenTask[], role: string): Need {
+function needOfAll(tasks: readonly FileTask[], role: string): PlacementRequirements {
   const needs = tasks.map(({ need }) => need);
-  const sum = (name: keyof WantedResources['amounts']) =>
+  const sum = (name: keyof RequestedResources['amounts']) =>
     needs.reduce((total, { amounts }) => total + (amounts[name] ?? 0), 0);
   const others = Resources.sum(needs.map((need) => need.others ?? Resources.empty));
   const names = [...new Set(needs.flatMap(({ network }) => network.names))];

@@ -2,11 +2,11 @@
  * Applies the event stream to a cluster model until stopped. The initial snapshot is subject to the command's timeout.
  * After that, a lost connection is reported on stderr and the stream reconnects.
  */
-import { timerDelay } from '../../base/timer-delay.js';
+import { clampTimerDelay } from '../../base/timer-delay.js';
 import type { ClusterModel } from '../../views/model/cluster-model.js';
 import { createClusterModel } from '../../views/model/cluster-model.js';
 import type { Event, Kind } from '../../wire/gen/mesoctl-api.js';
-import { type Session, tooLate } from '../cluster/session.js';
+import { type ClusterSession, responseTimeoutError } from '../cluster/session.js';
 import type { Console } from '../console.js';
 
 export interface FollowOptions {
@@ -25,13 +25,13 @@ export interface FollowOptions {
   onLost(reason: string, retryInMs: number): void;
 }
 
-export async function follow(
-  { client, timeoutMs, nowMs }: Pick<Session, 'client' | 'timeoutMs' | 'nowMs'>,
+export async function followClusterEvents(
+  { client, timeoutMs, nowMs }: Pick<ClusterSession, 'client' | 'timeoutMs' | 'nowMs'>,
   options: FollowOptions,
 ): Promise<void> {
   const model = createClusterModel();
   const late = new AbortController();
-  const timer = setTimeout(() => late.abort(tooLate(options.what, timeoutMs)), timerDelay(timeoutMs));
+  const timer = setTimeout(() => late.abort(responseTimeoutError(options.what, timeoutMs)), clampTimerDelay(timeoutMs));
   let isLive = false;
   try {
     const signal = AbortSignal.any([options.signal, late.signal]);
@@ -61,11 +61,11 @@ export async function follow(
  * Shows an interactive user that the command is waiting for `what`, such as "changes", since output may take a long
  * time.
  */
-export function sayListening(console: Pick<Console, 'isLively' | 'canAsk' | 'say'>, what: string): void {
+export function printListeningNotice(console: Pick<Console, 'isLively' | 'canAsk' | 'say'>, what: string): void {
   if (console.isLively || console.canAsk) console.say(`mesoctl: listening for ${what}; Ctrl-C ends it`);
 }
 
 /** Formats a reconnection notice, such as `mesoctl: lost the master (...); trying again in 3s`. */
-export function lostText(reason: string, retryInMs: number): string {
+export function formatReconnectNotice(reason: string, retryInMs: number): string {
   return `mesoctl: ${reason.replace(/\.$/, '')}; trying again in ${Math.max(1, Math.round(retryInMs / 1000))}s`;
 }

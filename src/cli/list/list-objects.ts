@@ -1,20 +1,20 @@
 /** Entry point of the `NOUN list` commands: validates the flags, then prints or watches the list. */
 import type { TableName } from '../../views/facts/rows.js';
 import { createClusterModel } from '../../views/model/cluster-model.js';
-import type { Noun } from '../cluster/nouns.js';
+import type { EntityType } from '../cluster/nouns.js';
 import { type SessionFlags, withSession } from '../cluster/session.js';
 import { type ListFlags, listOptionsOf } from './list-options.js';
 import { printList } from './print-list.js';
-import { openView } from './rows.js';
+import { openListView } from './rows.js';
 
 /** Returns the exit status. */
 export async function listObjects<N extends TableName>(
-  noun: Noun<N>,
+  noun: EntityType<N>,
   flags: ListFlags & SessionFlags & { readonly watch: boolean },
 ): Promise<number> {
   const options = listOptionsOf(flags, noun.table);
   // Validate the filter before contacting the cluster.
-  openView(createClusterModel(), noun, options).close();
+  openListView(createClusterModel(), noun, options).close();
   return withSession(flags, async (session) => {
     if (flags.watch) {
       const { watchList } = await import('./watch-list.js');

@@ -4,11 +4,11 @@ import { splitList } from '../../base/text/split-list.js';
 import { type Column, findField } from '../../views/facts/field.js';
 import { columnsOf, fieldsOf } from '../../views/facts/index.js';
 import type { RowOf, TableName } from '../../views/facts/rows.js';
-import type { Order } from '../../views/model/cluster-model.js';
-import { type OutputForm, outputFormOf } from '../output-form.js';
+import type { SortOrder } from '../../views/model/cluster-model.js';
+import { type OutputFormat, outputFormatOf } from '../output-form.js';
 
 export interface ListFlags {
-  readonly output?: OutputForm | undefined;
+  readonly output?: OutputFormat | undefined;
   readonly json: boolean;
   readonly columns?: string | undefined;
   readonly sort?: string | undefined;
@@ -18,13 +18,13 @@ export interface ListFlags {
 }
 
 export interface ListOptions<R> {
-  readonly form: OutputForm;
+  readonly form: OutputFormat;
   readonly columns: readonly Column<R>[];
   /** True with `--columns` or `-o wide`: no column is dropped or truncated. */
   readonly isUncut: boolean;
   readonly hasHeader: boolean;
   /** Sort order. Undefined sorts problems first, then newest first. */
-  readonly order: Order | undefined;
+  readonly order: SortOrder | undefined;
   readonly filter: string;
   /** Maximum number of rows. 0 means unlimited, and undefined selects the default. */
   readonly limit: number | undefined;
@@ -33,7 +33,7 @@ export interface ListOptions<R> {
 /** Throws BAD_INPUT naming the flag and what it takes. */
 export function listOptionsOf<N extends TableName>(flags: ListFlags, table: N): ListOptions<RowOf[N]> {
   const columns = columnsOf(table);
-  const form = outputFormOf(flags);
+  const form = outputFormatOf(flags);
   return {
     form,
     columns: chooseColumns(flags.columns, form, columns),
@@ -48,7 +48,7 @@ export function listOptionsOf<N extends TableName>(flags: ListFlags, table: N): 
 /** Returns the named columns, or the defaults for the output format. Throws BAD_INPUT for an unknown name. */
 export function chooseColumns<R>(
   names: string | undefined,
-  form: OutputForm,
+  form: OutputFormat,
   columns: readonly Column<R>[],
 ): readonly Column<R>[] {
   if (names === undefined) return columns.filter(({ isWide }) => form === 'wide' || isWide !== true);
@@ -64,7 +64,7 @@ export function chooseColumns<R>(
 }
 
 /** Parses `--sort`, which accepts any comparable field, whether displayed or not. */
-function orderOf(sort: string | undefined, table: TableName): Order | undefined {
+function orderOf(sort: string | undefined, table: TableName): SortOrder | undefined {
   if (sort === undefined) return undefined;
   const descending = sort.startsWith('-');
   const name = descending ? sort.slice(1) : sort;

@@ -2,26 +2,26 @@
 import { formatAge, formatClock, formatCount } from '../../base/text/format.js';
 import type { RowOf, TableName } from '../../views/facts/rows.js';
 import type { ClusterModel, SortedView } from '../../views/model/cluster-model.js';
-import { cutEnd, sanitize } from '../../views/text/width.js';
-import type { Noun } from '../cluster/nouns.js';
+import { truncateEnd, sanitize } from '../../views/text/width.js';
+import type { EntityType } from '../cluster/nouns.js';
 import { colorText } from '../severity-color.js';
 import type { ListOptions } from './list-options.js';
 import { ListTable } from './list-table.js';
-import { awaitedText, columnsFor, contextOf, emptyText, openView, orderText } from './rows.js';
+import { recoveringAgentsWarning, columnsFor, listRowContext, emptyListMessage, openListView, orderText } from './rows.js';
 
-export interface PictureSize {
+export interface ListFrameSize {
   readonly columns: number;
   readonly rows: number;
 }
 
-export class ListPicture<N extends TableName> {
-  readonly #noun: Noun<N>;
+export class LiveListRenderer<N extends TableName> {
+  readonly #noun: EntityType<N>;
   readonly #options: ListOptions<RowOf[N]>;
   readonly #color: boolean;
   #model: ClusterModel | undefined;
   #view: SortedView<RowOf[N]> | undefined;
 
-  constructor(noun: Noun<N>, options: ListOptions<RowOf[N]>, color: boolean) {
+  constructor(noun: EntityType<N>, options: ListOptions<RowOf[N]>, color: boolean) {
     this.#noun = noun;
     this.#options = options;
     this.#color = color;
@@ -31,29 +31,29 @@ export class ListPicture<N extends TableName> {
   show(model: ClusterModel): void {
     if (this.#model !== undefined) return;
     this.#model = model;
-    this.#view = openView(model, this.#noun, this.#options);
+    this.#view = openListView(model, this.#noun, this.#options);
   }
 
   /** Returns at most `rows` lines of at most `columns` cells, not counting colour codes. */
-  frame(size: PictureSize, nowMs: number): readonly string[] {
+  frame(size: ListFrameSize, nowMs: number): readonly string[] {
     const model = this.#model;
     const view = this.#view;
-    if (model === undefined || view === undefined) return [cutEnd('connecting ...   q quits', size.columns)];
+    if (model === undefined || view === undefined) return [truncateEnd('connecting ...   q quits', size.columns)];
     const now = model.masterTime(nowMs);
-    const awaited = awaitedText(this.#noun, model.totals);
-    const caveat = awaited === undefined ? [] : [cutEnd(awaited, size.columns)];
+    const awaited = recoveringAgentsWarning(this.#noun, model.totals);
+    const caveat = awaited === undefined ? [] : [truncateEnd(awaited, size.columns)];
     const headLines = (this.#options.hasHeader ? 2 : 1) + caveat.length;
     const limit = this.#options.limit ?? 0;
     const space = Math.max(0, size.rows - headLines);
     const rows = view.window(0, limit === 0 ? space : Math.min(limit, space));
-    const context = contextOf(this.#noun, rows, this.#options, now);
+    const context = listRowContext(this.#noun, rows, this.#options, now);
     const table = new ListTable(rows, context, {
       columns: columnsFor(this.#noun, () => rows, this.#options, model),
       available: size.columns,
       color: this.#color,
     });
     const status = this.#statusLine(model, view, rows.length, { size, nowMs, now });
-    if (rows.length === 0) return [status, emptyText(this.#noun, this.#options.filter), ...caveat].slice(0, size.rows);
+    if (rows.length === 0) return [status, emptyListMessage(this.#noun, this.#options.filter), ...caveat].slice(0, size.rows);
     const head = this.#options.hasHeader ? [table.header()] : [];
     return [status, ...caveat, ...head, ...rows.map((row) => table.line(row, context))].slice(0, size.rows);
   }
@@ -62,16 +62,16 @@ export class ListPicture<N extends TableName> {
     model: ClusterModel,
     view: SortedView<RowOf[N]>,
     shown: number,
-    { size, nowMs, now }: { readonly size: PictureSize; readonly nowMs: number; readonly now: number },
+    { size, nowMs, now }: { readonly size: ListFrameSize; readonly nowMs: number; readonly now: number },
   ): string {
     const { connection, cluster } = model;
     const count = shown < view.size ? `${formatCount(shown)} of ${formatCount(view.size)}` : formatCount(view.size);
     const what = `${cluster.name}: ${count} ${view.size === 1 ? this.#noun.one : this.#noun.many}, ${orderText(view.order)}`;
     if (connection.kind !== 'stale')
-      return cutEnd(sanitize(`${what}   live ${formatClock(now)}   q quits`), size.columns);
+      return truncateEnd(sanitize(`${what}   live ${formatClock(now)}   q quits`), size.columns);
     const age = formatAge((nowMs - connection.sinceUnixMs) / 1000);
     const retry = formatAge((connection.retryAtUnixMs - nowMs) / 1000);
     const stale = `? stale ${age}, retrying in ${retry} (${connection.reason})   ${what}`;
-    return colorText(cutEnd(sanitize(stale), size.columns), 'unknown', this.#color);
+    return colorText(truncateEnd(sanitize(stale), size.columns), 'unknown', this.#color);
   }
 }

@@ -6,7 +6,7 @@
 import type { Column, RowContext } from '../../views/facts/field.js';
 import { COLUMN_GAP, type FittedColumn, fitColumns } from '../../views/facts/fit.js';
 import type { Severity } from '../../views/facts/rows.js';
-import { cutEnd, cutMiddle, padEndTo, padStartTo, widthOf } from '../../views/text/width.js';
+import { truncateEnd, truncateMiddle, padEndTo, padStartTo, displayWidth } from '../../views/text/width.js';
 import { colorText } from '../severity-color.js';
 
 export interface TableOptions<R> {
@@ -28,7 +28,7 @@ export class ListTable<R extends { readonly severity: Severity }> {
     const natural = new Map(
       columns.map((column) => [
         column.key,
-        rows.reduce((widest, row) => Math.max(widest, widthOf(cellOf(column, row, context))), 0),
+        rows.reduce((widest, row) => Math.max(widest, displayWidth(cellOf(column, row, context))), 0),
       ]),
     );
     this.#options = options;
@@ -61,7 +61,7 @@ function cellOf<R>(column: Column<R>, row: R, context: RowContext): string {
 }
 
 function cut<R>(column: Column<R>, text: string, width: number): string {
-  return column.isFlexible === true ? cutMiddle(text, width) : cutEnd(text, width);
+  return column.isFlexible === true ? truncateMiddle(text, width) : truncateEnd(text, width);
 }
 
 function pad<R>({ align }: Column<R>, text: string, width: number): string {

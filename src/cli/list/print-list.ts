@@ -1,13 +1,13 @@
 /** Prints one snapshot for `NOUN list` in the requested output format. */
-import { recordOf } from '../../views/facts/json.js';
+import { toJsonRecord } from '../../views/facts/json.js';
 import type { RowOf, TableName } from '../../views/facts/rows.js';
 import { loadModel } from '../cluster/load-model.js';
-import type { Noun } from '../cluster/nouns.js';
-import type { Session } from '../cluster/session.js';
+import type { EntityType } from '../cluster/nouns.js';
+import type { ClusterSession } from '../cluster/session.js';
 import { formatDocument } from '../output-form.js';
 import type { ListOptions } from './list-options.js';
 import { ListTable } from './list-table.js';
-import { awaitedText, columnsFor, contextOf, emptyText, footerOf, openView } from './rows.js';
+import { recoveringAgentsWarning, columnsFor, listRowContext, emptyListMessage, footerOf, openListView } from './rows.js';
 
 /** Default row limit on a terminal. */
 export const TERMINAL_LIMIT = 200;
@@ -15,22 +15,22 @@ export const TERMINAL_LIMIT = 200;
 const LINES_AT_ONCE = 1_000;
 
 export async function printList<N extends TableName>(
-  noun: Noun<N>,
+  noun: EntityType<N>,
   options: ListOptions<RowOf[N]>,
-  session: Session,
+  session: ClusterSession,
 ): Promise<void> {
   const { console, nowMs } = session;
   const model = await loadModel(session, noun.kinds, `the list of ${noun.many}`);
-  const view = openView(model, noun, options);
+  const view = openListView(model, noun, options);
   const rows = view.window(0, limitOf(options, console.columns !== undefined));
-  if (rows.length === 0) console.say(emptyText(noun, options.filter));
-  const awaited = awaitedText(noun, model.totals);
+  if (rows.length === 0) console.say(emptyListMessage(noun, options.filter));
+  const awaited = recoveringAgentsWarning(noun, model.totals);
   if (awaited !== undefined) console.say(awaited);
   if (options.form === 'json' || options.form === 'yaml') {
     await console.print(
       await formatDocument(
         options.form,
-        rows.map((row) => recordOf(noun.json, row)),
+        rows.map((row) => toJsonRecord(noun.json, row)),
       ),
     );
     return;
@@ -49,24 +49,24 @@ function limitOf<R>({ form, limit }: ListOptions<R>, isTerminal: boolean): numbe
 }
 
 function* linesOf<N extends TableName>(
-  noun: Noun<N>,
+  noun: EntityType<N>,
   rows: readonly RowOf[N][],
   options: ListOptions<RowOf[N]>,
-  { console }: Session,
+  { console }: ClusterSession,
   now: number,
 ): Generator<string> {
   if (options.form === 'name') {
     for (const row of rows) yield noun.idOf(row);
     return;
   }
-  const context = contextOf(noun, rows, options, now);
+  const context = listRowContext(noun, rows, options, now);
   const available = options.isUncut ? undefined : console.columns;
   const table = new ListTable(rows, context, { columns: options.columns, available, color: console.color });
   if (options.hasHeader) yield table.header();
   for (const row of rows) yield table.line(row, context);
 }
 
-async function printLines(lines: Iterable<string>, { console }: Session): Promise<void> {
+async function printLines(lines: Iterable<string>, { console }: ClusterSession): Promise<void> {
   let batch: string[] = [];
   for (const line of lines) {
     batch.push(line);

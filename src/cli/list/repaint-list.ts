@@ -4,13 +4,13 @@
  */
 import type { RowOf, TableName } from '../../views/facts/rows.js';
 import { Painter } from '../../views/tui/painter.js';
-import { systemSchedule } from '../../views/tui/schedule.js';
+import { systemTuiTimers } from '../../views/tui/schedule.js';
 import { type Terminal, type TerminalHandlers, withTerminal } from '../../views/tui/terminal.js';
-import type { Noun } from '../cluster/nouns.js';
-import type { Session } from '../cluster/session.js';
-import { follow } from './follow.js';
+import type { EntityType } from '../cluster/nouns.js';
+import type { ClusterSession } from '../cluster/session.js';
+import { followClusterEvents } from './follow.js';
 import type { ListOptions } from './list-options.js';
-import { ListPicture } from './list-picture.js';
+import { LiveListRenderer } from './list-picture.js';
 
 const CHANGE_MS = 250;
 const TICK_MS = 1_000;
@@ -22,23 +22,23 @@ const SIGINT = 2;
 
 /** Returns the exit status. */
 export async function repaintList<N extends TableName>(
-  noun: Noun<N>,
+  noun: EntityType<N>,
   options: ListOptions<RowOf[N]>,
-  session: Session,
+  session: ClusterSession,
 ): Promise<number> {
   const over = new AbortController();
-  const picture = new ListPicture(noun, options, session.console.color);
+  const renderer = new LiveListRenderer(noun, options, session.console.color);
   let repainter: Repainter | undefined;
   try {
-    const ending = await withTerminal(process, systemSchedule, (terminal) => {
-      const painted = new Repainter(terminal, ({ columns, rows }) => picture.frame({ columns, rows }, session.nowMs()));
+    const ending = await withTerminal(process, systemTuiTimers, (terminal) => {
+      const painted = new Repainter(terminal, ({ columns, rows }) => renderer.frame({ columns, rows }, session.nowMs()));
       repainter = painted;
-      follow(session, {
+      followClusterEvents(session, {
         kinds: noun.kinds,
         what: `the list of ${noun.many}`,
         signal: over.signal,
         onEvent: (event, model, isLive) => {
-          if (event.type === 'SNAPSHOT_END') picture.show(model);
+          if (event.type === 'SNAPSHOT_END') renderer.show(model);
           if (isLive || event.type === 'SNAPSHOT_END') painted.repaintSoon();
         },
         onLost: () => painted.repaintSoon(),
@@ -62,7 +62,7 @@ class Repainter {
 
   constructor(terminal: Terminal, frame: (size: Terminal) => readonly string[]) {
     this.#terminal = terminal;
-    this.#painter = new Painter(terminal.output, systemSchedule);
+    this.#painter = new Painter(terminal.output, systemTuiTimers);
     this.#frame = () => frame(terminal);
     this.#tick();
   }
@@ -81,7 +81,7 @@ class Repainter {
 
   /** Schedules a redraw, coalescing changes that arrive close together. */
   repaintSoon(): void {
-    this.#cancelNext ??= systemSchedule.after(CHANGE_MS, () => {
+    this.#cancelNext ??= systemTuiTimers.after(CHANGE_MS, () => {
       this.#cancelNext = undefined;
       this.#paint();
     });
@@ -95,7 +95,7 @@ class Repainter {
 
   #tick(): void {
     this.#paint();
-    this.#cancelTick = systemSchedule.after(TICK_MS, () => this.#tick());
+    this.#cancelTick = systemTuiTimers.after(TICK_MS, () => this.#tick());
   }
 
   #paint(): void {

@@ -1,12 +1,12 @@
 /** Row selection and messages that all output formats of a list share. */
 import { MesoError } from '../../base/error.js';
-import { formatCount, shortIdWriter } from '../../base/text/format.js';
-import { type Column, plainContext, type RowContext } from '../../views/facts/field.js';
+import { formatCount, shortIdFormatter } from '../../base/text/format.js';
+import { type Column, plainRowContext, type RowContext } from '../../views/facts/field.js';
 import { columnsOf, fieldsOf } from '../../views/facts/index.js';
 import type { AgentRow, RowOf, TableName } from '../../views/facts/rows.js';
-import type { ClusterModel, Order, SortedView, Totals, ViewOptions } from '../../views/model/cluster-model.js';
-import { findUnfinishedPart } from '../../views/model/filter.js';
-import type { Noun } from '../cluster/nouns.js';
+import type { ClusterModel, SortOrder, SortedView, ClusterTotals, ViewOptions } from '../../views/model/cluster-model.js';
+import { findIncompleteFilterTerm } from '../../views/model/filter.js';
+import type { EntityType } from '../cluster/nouns.js';
 import type { ListOptions } from './list-options.js';
 
 /** Priority of the version column, close to that of the hostname. */
@@ -16,31 +16,31 @@ const RELEASE_PRIORITY = 3;
  * Opens a sorted, filtered view. Throws BAD_INPUT for an invalid or incomplete filter: `framework=$NAME` with an empty
  * NAME must not match everything.
  */
-export function openView<N extends TableName>(
+export function openListView<N extends TableName>(
   model: ClusterModel,
-  { table }: Noun<N>,
+  { table }: EntityType<N>,
   { order, filter }: Pick<ListOptions<RowOf[N]>, 'order' | 'filter'>,
 ): SortedView<RowOf[N]> {
   const options: ViewOptions = { filter, ...(order === undefined ? {} : { order }) };
   const view = model.tables[table].open(options);
-  const unfinished = findUnfinishedPart(filter, fieldsOf(table));
-  const complaint = unfinished === undefined ? view.filterError : `"${unfinished}" asks nothing: a value is missing`;
-  if (complaint === '') return view;
-  throw new MesoError('BAD_INPUT', `--filter: ${complaint}`, { details: { filter } });
+  const unfinished = findIncompleteFilterTerm(filter, fieldsOf(table));
+  const problem = unfinished === undefined ? view.filterError : `"${unfinished}" asks nothing: a value is missing`;
+  if (problem === '') return view;
+  throw new MesoError('BAD_INPUT', `--filter: ${problem}`, { details: { filter } });
 }
 
 /**
  * Returns the row formatting context. IDs are shortened, less so if several masters issued them, and complete with `-o
  * wide`.
  */
-export function contextOf<N extends TableName>(
-  { idOf }: Noun<N>,
+export function listRowContext<N extends TableName>(
+  { idOf }: EntityType<N>,
   rows: readonly RowOf[N][],
   options: ListOptions<RowOf[N]>,
   now: number,
 ): RowContext {
-  if (options.form === 'wide') return plainContext(now, (id) => id);
-  return plainContext(now, shortIdWriter(idsOf(rows, idOf)));
+  if (options.form === 'wide') return plainRowContext(now, (id) => id);
+  return plainRowContext(now, shortIdFormatter(idsOf(rows, idOf)));
 }
 
 function* idsOf<R>(rows: readonly R[], idOf: (row: R) => string): Generator<string> {
@@ -52,7 +52,7 @@ function* idsOf<R>(rows: readonly R[], idOf: (row: R) => string): Generator<stri
  * show upgrade progress.
  */
 export function columnsFor<N extends TableName>(
-  { table }: Noun<N>,
+  { table }: EntityType<N>,
   rows: () => readonly RowOf[N][],
   { columns, isUncut }: ListOptions<RowOf[N]>,
   { cluster }: ClusterModel,
@@ -69,7 +69,7 @@ export function columnsFor<N extends TableName>(
 }
 
 /** Returns the message for an empty list, with the filter if there is one. */
-export function emptyText<N extends TableName>({ one, many }: Noun<N>, filter: string): string {
+export function emptyListMessage<N extends TableName>({ one, many }: EntityType<N>, filter: string): string {
   return filter === '' ? `No ${many}.` : `No ${one} fits "${filter}".`;
 }
 
@@ -77,7 +77,7 @@ export function emptyText<N extends TableName>({ one, many }: Noun<N>, filter: s
  * Warns that the list is incomplete until all agents have reregistered after a failover. Returns undefined if they
  * have, or if the list itself shows their state.
  */
-export function awaitedText<N extends TableName>({ kinds, table }: Noun<N>, { agents }: Totals): string | undefined {
+export function recoveringAgentsWarning<N extends TableName>({ kinds, table }: EntityType<N>, { agents }: ClusterTotals): string | undefined {
   const awaited = agents.get('RECOVERED') ?? 0;
   if (awaited === 0 || table === 'agents' || !kinds.includes('AGENTS')) return undefined;
   const who = awaited === 1 ? '1 agent has' : `${formatCount(awaited)} agents have`;
@@ -85,12 +85,12 @@ export function awaitedText<N extends TableName>({ kinds, table }: Noun<N>, { ag
 }
 
 /** Returns a footer about omitted rows, or undefined if all rows are shown. */
-export function footerOf(shown: number, total: number, order: Order): string | undefined {
+export function footerOf(shown: number, total: number, order: SortOrder): string | undefined {
   if (shown >= total) return undefined;
   return `${formatCount(shown)} of ${formatCount(total)}, ${orderText(order)}; --limit 0 for all`;
 }
 
 /** Describes a sort order, such as `problems first` or `by mem, descending`. */
-export function orderText({ column, descending }: Order): string {
+export function orderText({ column, descending }: SortOrder): string {
   return column === 'problem' ? 'problems first' : `by ${column}${descending ? ', descending' : ''}`;
 }

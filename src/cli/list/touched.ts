@@ -4,7 +4,7 @@ import type { Event } from '../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 
 /** Returns the model keys of the affected rows, or 'all' at the end of a snapshot. */
-export function touchedKeys(table: TableName, event: Event): readonly string[] | 'all' {
+export function affectedRowKeys(table: TableName, event: Event): readonly string[] | 'all' {
   if (event.type === 'SNAPSHOT_END') return 'all';
   switch (table) {
     case 'agents':

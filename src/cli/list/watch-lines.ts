@@ -4,25 +4,25 @@
  *
  * Invariant: applying the lines in order always yields the current list.
  */
-import { plainContext, type RowContext } from '../../views/facts/field.js';
-import { recordOf } from '../../views/facts/json.js';
+import { plainRowContext, type RowContext } from '../../views/facts/field.js';
+import { toJsonRecord } from '../../views/facts/json.js';
 import type { RowOf, TableName } from '../../views/facts/rows.js';
 import type { ClusterModel, SortedView } from '../../views/model/cluster-model.js';
 import type { Event } from '../../wire/gen/mesoctl-api.js';
-import type { Noun } from '../cluster/nouns.js';
+import type { EntityType } from '../cluster/nouns.js';
 import type { ListOptions } from './list-options.js';
 import { ListTable } from './list-table.js';
-import { columnsFor, contextOf, openView } from './rows.js';
-import { touchedKeys } from './touched.js';
+import { columnsFor, listRowContext, openListView } from './rows.js';
+import { affectedRowKeys } from './touched.js';
 
-const LOOK_EVERY_SECONDS = 1;
+const FULL_SCAN_INTERVAL_SECONDS = 1;
 
 type Change = 'added' | 'changed' | 'removed';
 
 const SIGN: Readonly<Record<Change, string>> = { added: '+', changed: '~', removed: '-' };
 
-export class ChangeLines<N extends TableName> {
-  readonly #noun: Noun<N>;
+export class ListChangeFormatter<N extends TableName> {
+  readonly #noun: EntityType<N>;
   readonly #options: ListOptions<RowOf[N]>;
   readonly #shown = new Map<string, RowOf[N]>();
   readonly #yaml: ((document: unknown) => string) | undefined;
@@ -30,12 +30,12 @@ export class ChangeLines<N extends TableName> {
   #table: ListTable<RowOf[N]> | undefined;
   /** The view's version at the last full scan. */
   #version = -1;
-  #lookedAt = 0;
+  #lastScanAt = 0;
   /** Row formatting context. ID shortening is based on the last full scan. */
-  #context = plainContext(0);
+  #context = plainRowContext(0);
 
   /** `yaml` is the serializer, which is required for YAML output. */
-  constructor(noun: Noun<N>, options: ListOptions<RowOf[N]>, yaml?: (document: unknown) => string) {
+  constructor(noun: EntityType<N>, options: ListOptions<RowOf[N]>, yaml?: (document: unknown) => string) {
     this.#noun = noun;
     this.#options = options;
     this.#yaml = yaml;
@@ -50,7 +50,7 @@ export class ChangeLines<N extends TableName> {
     const view = this.#view ?? this.#open(model);
     const keys = this.#keysOf(event, view, now);
     const rows = keys === 'all' ? view.window(0, Number.POSITIVE_INFINITY) : [];
-    if (keys === 'all') this.#context = contextOf(this.#noun, rows, this.#options, now);
+    if (keys === 'all') this.#context = listRowContext(this.#noun, rows, this.#options, now);
     const context = { ...this.#context, now };
     const lines = this.#begin(rows, context, model);
     if (keys === 'all') {
@@ -68,18 +68,18 @@ export class ChangeLines<N extends TableName> {
    * full scan at most once a second.
    */
   #keysOf(event: Event, view: SortedView<RowOf[N]>, now: number): readonly string[] | 'all' {
-    const keys = touchedKeys(this.#noun.table, event);
+    const keys = affectedRowKeys(this.#noun.table, event);
     // Wait until the snapshot is complete.
     if (event.type === 'SUBSCRIBED' || event.type === 'SNAPSHOT') return [];
-    const isDue = view.version !== this.#version && now >= this.#lookedAt + LOOK_EVERY_SECONDS;
+    const isDue = view.version !== this.#version && now >= this.#lastScanAt + FULL_SCAN_INTERVAL_SECONDS;
     if (keys !== 'all' && (keys.length > 0 || !isDue)) return keys;
     this.#version = view.version;
-    this.#lookedAt = now;
+    this.#lastScanAt = now;
     return 'all';
   }
 
   #open(model: ClusterModel): SortedView<RowOf[N]> {
-    this.#view = openView(model, this.#noun, this.#options);
+    this.#view = openListView(model, this.#noun, this.#options);
     return this.#view;
   }
 
@@ -119,7 +119,7 @@ export class ChangeLines<N extends TableName> {
   #textOf(row: RowOf[N], context: RowContext): string {
     const { form } = this.#options;
     if (form === 'name') return this.#noun.idOf(row);
-    if (form === 'json' || form === 'yaml') return JSON.stringify(recordOf(this.#noun.json, row));
+    if (form === 'json' || form === 'yaml') return JSON.stringify(toJsonRecord(this.#noun.json, row));
     return this.#table?.line(row, context) ?? '';
   }
 
@@ -127,7 +127,7 @@ export class ChangeLines<N extends TableName> {
     const { form } = this.#options;
     if (form === 'json') return `{"change":"${change}","${this.#noun.one}":${text}}`;
     if (form === 'yaml')
-      return `---\n${this.#yaml?.({ change, [this.#noun.one]: recordOf(this.#noun.json, row) }) ?? ''}`.trimEnd();
+      return `---\n${this.#yaml?.({ change, [this.#noun.one]: toJsonRecord(this.#noun.json, row) }) ?? ''}`.trimEnd();
     return `${SIGN[change]} ${text}`;
   }
 }

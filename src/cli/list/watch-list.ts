@@ -1,18 +1,18 @@
 /** Implements `--watch`: a live table on a terminal, and otherwise one line per change. */
 import { MesoError } from '../../base/error.js';
 import type { RowOf, TableName } from '../../views/facts/rows.js';
-import type { Noun } from '../cluster/nouns.js';
-import type { Session } from '../cluster/session.js';
+import type { EntityType } from '../cluster/nouns.js';
+import type { ClusterSession } from '../cluster/session.js';
 import { Interrupts } from '../interrupts.js';
-import { follow, lostText, sayListening } from './follow.js';
+import { followClusterEvents, formatReconnectNotice, printListeningNotice } from './follow.js';
 import type { ListOptions } from './list-options.js';
-import { ChangeLines } from './watch-lines.js';
+import { ListChangeFormatter } from './watch-lines.js';
 
 /** Watches until the user quits, and returns the exit status. */
 export async function watchList<N extends TableName>(
-  noun: Noun<N>,
+  noun: EntityType<N>,
   options: ListOptions<RowOf[N]>,
-  session: Session,
+  session: ClusterSession,
 ): Promise<number> {
   const isTable = options.form === 'table' || options.form === 'wide';
   if (isTable && session.console.canRepaint) {
@@ -24,18 +24,18 @@ export async function watchList<N extends TableName>(
       suggestions: ['--filter TEXT'],
     });
   const { stringify } = options.form === 'yaml' ? await import('../yaml.js') : { stringify: undefined };
-  return printChanges(new ChangeLines(noun, options, stringify), noun, session);
+  return printChanges(new ListChangeFormatter(noun, options, stringify), noun, session);
 }
 
 async function printChanges<N extends TableName>(
-  changes: ChangeLines<N>,
-  noun: Noun<N>,
-  session: Session,
+  changes: ListChangeFormatter<N>,
+  noun: EntityType<N>,
+  session: ClusterSession,
 ): Promise<number> {
   const { console, nowMs } = session;
   const interrupts = new Interrupts(1);
   try {
-    await follow(session, {
+    await followClusterEvents(session, {
       kinds: noun.kinds,
       what: `the list of ${noun.many}`,
       signal: interrupts.stage(0),
@@ -43,8 +43,8 @@ async function printChanges<N extends TableName>(
         const lines = changes.take(event, model, model.masterTime(nowMs()));
         if (lines.length > 0) await console.print(`${lines.join('\n')}\n`);
       },
-      onLive: () => sayListening(console, `changes of ${noun.many}`),
-      onLost: (reason, retryInMs) => console.say(lostText(reason, retryInMs)),
+      onLive: () => printListeningNotice(console, `changes of ${noun.many}`),
+      onLost: (reason, retryInMs) => console.say(formatReconnectNotice(reason, retryInMs)),
     });
     return 128 + (interrupts.first?.signal ?? 0);
   } finally {

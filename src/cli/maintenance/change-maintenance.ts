@@ -8,16 +8,16 @@ import { MesoError } from '../../base/error.js';
 import { formatCounted } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { timeRecord } from '../../views/facts/json.js';
-import { type Machine, machineArgument, machineName, tasksOn } from '../../views/facts/maintenance.js';
+import { type MaintenanceMachine, machineArgument, machineName, countMachineTasks } from '../../views/facts/maintenance.js';
 import { withoutMachines, withWindow } from '../../views/facts/maintenance-schedule.js';
 import type * as maintenance from '../../wire/gen/maintenance.js';
 import type * as master from '../../wire/gen/master.js';
 import { clusterNameOf } from '../cluster/cluster-name.js';
 import { sendChange } from '../cluster/send-change.js';
-import type { Session } from '../cluster/session.js';
+import type { ClusterSession } from '../cluster/session.js';
 import { type ConfirmOptions, confirm } from '../confirm.js';
-import { findMachines, type MaintenancePicture, readMaintenance } from './maintenance-picture.js';
-import { whenText } from './show-maintenance.js';
+import { findMachines, type MaintenanceSnapshot, readMaintenance } from './maintenance-picture.js';
+import { formatWindowTime } from './show-maintenance.js';
 
 export type MaintenanceChange =
   | { readonly kind: 'schedule'; readonly startMs: number; readonly durationMs: number | undefined }
@@ -32,37 +32,37 @@ export interface ChangeMaintenanceOptions extends ConfirmOptions {
   readonly json: boolean;
 }
 
-const LOOK = 'mesoctl maintenance show';
+const SHOW_COMMAND = 'mesoctl maintenance show';
 
 /** Returns the exit status. */
-export async function changeMaintenance(options: ChangeMaintenanceOptions, session: Session): Promise<number> {
+export async function changeMaintenance(options: ChangeMaintenanceOptions, session: ClusterSession): Promise<number> {
   const { references, change, all, dryRun, json } = options;
   const { console } = session;
-  const picture = await readMaintenance(session);
+  const snapshot = await readMaintenance(session);
   const machines = all
-    ? picture.windows.flatMap((window) => window.machines)
-    : await findMachines(references, picture, session);
+    ? snapshot.windows.flatMap((window) => window.machines)
+    : await findMachines(references, snapshot, session);
   for (const machine of machines) refuseWrongState(machine, change);
   if (machines.length === 0) console.say('No maintenance is scheduled.');
   else {
-    if (!dryRun && !(await mayChange(machines, options, session))) return 1;
-    await sendChange(callOf(machines, change, picture), { dryRun, look: LOOK }, session);
+    if (!dryRun && !(await confirmChange(machines, options, session))) return 1;
+    await sendChange(callOf(machines, change, snapshot), { dryRun, look: SHOW_COMMAND }, session);
   }
   await console.print(
     json ? `${JSON.stringify(recordOf(machines, options), null, 2)}\n` : textOf(machines, options, session),
   );
-  if (!dryRun && machines.length > 0) sayWhatElse(machines, change, session);
+  if (!dryRun && machines.length > 0) printFollowUp(machines, change, session);
   return 0;
 }
 
 /** Rejects a change that the machine's mode does not allow. The master would too, but this error suggests a command. */
-function refuseWrongState({ id, mode }: Machine, { kind }: MaintenanceChange): void {
+function refuseWrongState({ id, mode }: MaintenanceMachine, { kind }: MaintenanceChange): void {
   const name = machineName(id);
   const argument = machineArgument(id);
   const refuse = (message: string, suggestion: string) =>
     new MesoError('REFUSED', message, {
       details: { machine: { hostname: id.hostname ?? null, ip: id.ip ?? null }, mode },
-      suggestions: [suggestion, LOOK],
+      suggestions: [suggestion, SHOW_COMMAND],
     });
   if (kind === 'start' && mode === 'UP')
     throw refuse(
@@ -84,23 +84,23 @@ function refuseWrongState({ id, mode }: Machine, { kind }: MaintenanceChange): v
     );
 }
 
-async function mayChange(
-  machines: readonly Machine[],
+async function confirmChange(
+  machines: readonly MaintenanceMachine[],
   { change, ...options }: ChangeMaintenanceOptions,
-  session: Session,
+  session: ClusterSession,
 ): Promise<boolean> {
   if (change.kind !== 'start') return true;
   const text = `Take ${machinesText(machines)} down on ${await clusterNameOf(session)}?`;
   const items = machines.map(
-    (machine) => `${machineName(machine.id)}: ${tasksText(tasksOn(machine))} lost, its agent is shut down`,
+    (machine) => `${machineName(machine.id)}: ${tasksText(countMachineTasks(machine))} lost, its agent is shut down`,
   );
   return confirm({ text, items }, options, session);
 }
 
 function callOf(
-  machines: readonly Machine[],
+  machines: readonly MaintenanceMachine[],
   change: MaintenanceChange,
-  { schedule }: MaintenancePicture,
+  { schedule }: MaintenanceSnapshot,
 ): master.Call {
   const ids = machines.map(({ id }) => id);
   switch (change.kind) {
@@ -120,14 +120,14 @@ function scheduleCall(schedule: maintenance.Schedule): master.Call {
 }
 
 /** Returns the result as specified by docs/schemas/maintenance-change.json. */
-function recordOf(machines: readonly Machine[], { change, dryRun }: ChangeMaintenanceOptions): object {
+function recordOf(machines: readonly MaintenanceMachine[], { change, dryRun }: ChangeMaintenanceOptions): object {
   const isScheduled = change.kind === 'schedule';
   return {
     change: change.kind,
     machines: machines.map((machine) => ({
       hostname: machine.id.hostname ?? null,
       ip: machine.id.ip ?? null,
-      tasks: tasksOn(machine),
+      tasks: countMachineTasks(machine),
     })),
     start: isScheduled ? timeRecord(change.startMs / 1000) : null,
     duration_seconds: isScheduled && change.durationMs !== undefined ? change.durationMs / 1000 : null,
@@ -136,29 +136,29 @@ function recordOf(machines: readonly Machine[], { change, dryRun }: ChangeMainte
 }
 
 function textOf(
-  machines: readonly Machine[],
+  machines: readonly MaintenanceMachine[],
   { change, dryRun }: ChangeMaintenanceOptions,
-  { nowMs }: Session,
+  { nowMs }: ClusterSession,
 ): string {
   const now = nowMs() / 1000;
   return machines.map((machine) => `${sentence(machine, change, dryRun, now)}\n`).join('');
 }
 
-function sentence(machine: Machine, change: MaintenanceChange, dryRun: boolean, now: number): string {
+function sentence(machine: MaintenanceMachine, change: MaintenanceChange, dryRun: boolean, now: number): string {
   const name = machineName(machine.id);
   switch (change.kind) {
     case 'schedule': {
       const seconds = change.durationMs === undefined ? undefined : change.durationMs / 1000;
-      const when = whenText({ start: change.startMs / 1000, seconds }, now);
+      const when = formatWindowTime({ start: change.startMs / 1000, seconds }, now);
       const again = machine.mode === 'UP' ? '' : ' anew';
       return `${dryRun ? 'would schedule' : 'Scheduled'} ${name}${again}: ${when}`;
     }
     case 'clear':
       return `${dryRun ? 'would take' : 'Took'} ${name} out of the schedule`;
     case 'start': {
-      const tasks = tasksOn(machine);
-      const fate = tasks === 0 ? 'it runs nothing' : `${tasksText(tasks)} lost`;
-      return `${dryRun ? 'would take' : 'Took'} ${name} down: ${fate}`;
+      const tasks = countMachineTasks(machine);
+      const effect = tasks === 0 ? 'it runs nothing' : `${tasksText(tasks)} lost`;
+      return `${dryRun ? 'would take' : 'Took'} ${name} down: ${effect}`;
     }
     case 'stop':
       return `${dryRun ? 'would bring' : 'Brought'} ${name} up: its agent may come back`;
@@ -166,7 +166,7 @@ function sentence(machine: Machine, change: MaintenanceChange, dryRun: boolean, 
 }
 
 /** Prints follow-up advice after a change. */
-function sayWhatElse(machines: readonly Machine[], { kind }: MaintenanceChange, { console }: Session): void {
+function printFollowUp(machines: readonly MaintenanceMachine[], { kind }: MaintenanceChange, { console }: ClusterSession): void {
   const draining = machines
     .flatMap(({ agents }) => agents)
     .filter(({ state }) => state === 'DRAINING' || state === 'DRAINED');
@@ -180,10 +180,10 @@ function sayWhatElse(machines: readonly Machine[], { kind }: MaintenanceChange, 
     for (const { id, agents } of machines)
       if (agents.length === 0)
         console.say(`If no agent runs on ${machineName(id)}, start it there: mesoctl agent join MASTERS`);
-  if (kind === 'schedule' || kind === 'start') console.hint(`Next: ${LOOK}`);
+  if (kind === 'schedule' || kind === 'start') console.hint(`Next: ${SHOW_COMMAND}`);
 }
 
-function machinesText(machines: readonly Machine[]): string {
+function machinesText(machines: readonly MaintenanceMachine[]): string {
   return formatCounted(machines.length, 'machine');
 }
 

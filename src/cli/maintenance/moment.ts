@@ -4,7 +4,7 @@ import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { parseDuration } from '../../base/text/duration.js';
 
 const DAYS = ['sun', 'mon', 'tue', 'wed', 'thu', 'fri', 'sat'] as const;
-export const MOMENT_FORMS = 'now, in 2h, 14:00, tomorrow 02:00, sat 02:00, 2026-12-01 14:00, 2026-12-01T14:00:00Z';
+export const TIME_FORMAT_EXAMPLES = 'now, in 2h, 14:00, tomorrow 02:00, sat 02:00, 2026-12-01 14:00, 2026-12-01T14:00:00Z';
 
 /** Upper limit for times. Masters use 64-bit nanoseconds, so a later time would overflow into the past. */
 const LAST_MS = Date.UTC(2262, 0);
@@ -14,14 +14,14 @@ const DATE =
   /^(?<date>\d{4}-\d\d-\d\d)(?:[t ]+(?<h>\d{1,2}):(?<m>\d\d)(?::(?<s>\d\d))?(?:\.\d+)?)? *(?<zone>z|utc|[+-]\d\d:?\d\d)?$/;
 
 /** Parses a time into Unix milliseconds. A time of day means its next occurrence. */
-export function parseMoment(written: string, nowMs: number): number | Rejection {
-  const ms = readMoment(written, nowMs);
+export function parseTimeExpression(written: string, nowMs: number): number | Rejection {
+  const ms = readTimeExpression(written, nowMs);
   return isRejection(ms) || ms < LAST_MS
     ? ms
     : reject('invalid', `"${written}" is too far away: nothing begins after 2261`);
 }
 
-function readMoment(written: string, nowMs: number): number | Rejection {
+function readTimeExpression(written: string, nowMs: number): number | Rejection {
   const text = written.trim().toLowerCase();
   if (text === 'now') return nowMs;
   const duration = parseDuration(text.replace(/^in +/, ''));
@@ -29,7 +29,7 @@ function readMoment(written: string, nowMs: number): number | Rejection {
   const clock = CLOCK.exec(text)?.groups;
   const date = DATE.exec(text)?.groups;
   const ms = clock !== undefined ? clockTime(clock, nowMs) : date !== undefined ? dateTime(date) : undefined;
-  return ms ?? reject('invalid', `"${written}" is no time: write ${MOMENT_FORMS}`);
+  return ms ?? reject('invalid', `"${written}" is no time: write ${TIME_FORMAT_EXAMPLES}`);
 }
 
 type Parts = Readonly<Record<string, string | undefined>>;

@@ -2,11 +2,11 @@
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { systemClock } from '../../base/system/clock.js';
-import { durationFrom } from '../client-flags.js';
+import { parseDurationFlag } from '../client-flags.js';
 import { type SessionFlags, withSession } from '../cluster/session.js';
 import { expandReferences } from '../references.js';
 import { changeMaintenance, type MaintenanceChange } from './change-maintenance.js';
-import { parseMoment } from './moment.js';
+import { parseTimeExpression } from './moment.js';
 
 export interface MaintenanceFlags extends SessionFlags {
   readonly yes?: boolean | undefined;
@@ -49,9 +49,9 @@ export function scheduleChange(
     throw new MesoError('BAD_INPUT', 'when: --start is missing', {
       suggestions: ['--start "in 2h" --duration 1h', '--clear to take machines out of the schedule'],
     });
-  const startMs = parseMoment(start, nowMs);
+  const startMs = parseTimeExpression(start, nowMs);
   if (isRejection(startMs)) throw new MesoError('BAD_INPUT', `--start: ${startMs.message}`);
-  const durationMs = duration === undefined ? undefined : durationFrom('--duration', duration);
+  const durationMs = duration === undefined ? undefined : parseDurationFlag('--duration', duration);
   if (durationMs !== undefined && startMs + durationMs <= nowMs)
     throw new MesoError('BAD_INPUT', `--start ${start}: a window that would be over already`);
   return { kind: 'schedule', startMs, durationMs };

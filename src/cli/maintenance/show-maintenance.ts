@@ -5,33 +5,33 @@
 import { formatAge, formatAgeOf, formatCount, formatTime } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { timeRecord } from '../../views/facts/json.js';
-import { agentNames, type Machine, machineArgument, tasksOn, type Window } from '../../views/facts/maintenance.js';
+import { agentNames, type MaintenanceMachine, machineArgument, countMachineTasks, type MaintenanceWindowInfo } from '../../views/facts/maintenance.js';
 import { sanitize } from '../../views/text/width.js';
 import type * as allocator from '../../wire/gen/allocator.js';
 import { int64ToNumber } from '../../wire/int64.js';
-import { type Session, type SessionFlags, withSession } from '../cluster/session.js';
-import { formatDocument, type OutputForm, outputFormOf } from '../output-form.js';
+import { type ClusterSession, type SessionFlags, withSession } from '../cluster/session.js';
+import { formatDocument, type OutputFormat, outputFormatOf } from '../output-form.js';
 import { formatTable } from '../table.js';
-import { type MaintenancePicture, readMaintenance } from './maintenance-picture.js';
+import { type MaintenanceSnapshot, readMaintenance } from './maintenance-picture.js';
 
 export interface ShowMaintenanceFlags extends SessionFlags {
-  readonly output?: Exclude<OutputForm, 'wide'> | undefined;
+  readonly output?: Exclude<OutputFormat, 'wide'> | undefined;
   readonly json: boolean;
 }
 
 export function showMaintenance(flags: ShowMaintenanceFlags): Promise<void> {
-  const form = outputFormOf(flags);
+  const form = outputFormatOf(flags);
   return withSession(flags, (session) => printMaintenance(form, session));
 }
 
-export async function printMaintenance(form: OutputForm, session: Session): Promise<void> {
+export async function printMaintenance(form: OutputFormat, session: ClusterSession): Promise<void> {
   const { console, nowMs } = session;
-  const picture = await readMaintenance(session);
-  const { windows } = picture;
+  const snapshot = await readMaintenance(session);
+  const { windows } = snapshot;
   if (windows.length === 0) console.say('No maintenance is scheduled.');
   if (form === 'json' || form === 'yaml') {
     await console.print(
-      await formatDocument(form, { windows: windows.map((window) => windowRecord(window, picture)) }),
+      await formatDocument(form, { windows: windows.map((window) => windowRecord(window, snapshot)) }),
     );
     return;
   }
@@ -45,7 +45,7 @@ export async function printMaintenance(form: OutputForm, session: Session): Prom
     return;
   }
   const now = nowMs() / 1000;
-  await console.print(`${windows.map((window) => windowText(window, picture, now)).join('\n')}`);
+  await console.print(`${windows.map((window) => windowText(window, snapshot, now)).join('\n')}`);
   const [first] = machines;
   if (first !== undefined)
     console.hint(
@@ -53,22 +53,22 @@ export async function printMaintenance(form: OutputForm, session: Session): Prom
     );
 }
 
-function windowText({ machines, ...when }: Window, picture: MaintenancePicture, now: number): string {
+function windowText({ machines, ...when }: MaintenanceWindowInfo, snapshot: MaintenanceSnapshot, now: number): string {
   const rows = machines.map((machine) => [
     sanitize(machine.id.hostname ?? ''),
     machine.id.ip ?? '',
     machine.mode,
     agentNames(machine),
-    machine.mode === 'DOWN' ? '' : formatCount(tasksOn(machine)),
-    machine.answers.map((answer) => answerText(answer, picture, now)).join(', '),
+    machine.mode === 'DOWN' ? '' : formatCount(countMachineTasks(machine)),
+    machine.answers.map((answer) => answerText(answer, snapshot, now)).join(', '),
   ]);
   const heads = ['MACHINE', 'IP', 'STATE', 'AGENT', { head: 'TASKS', align: 'right' as const }, 'ANSWERS'];
   const lines = formatTable(heads, rows).map((line) => `  ${line}\n`);
-  return `F${whenText(when, now).slice(1)}\n${lines.join('')}`;
+  return `F${formatWindowTime(when, now).slice(1)}\n${lines.join('')}`;
 }
 
 /** Formats a window, such as `from 2026-12-01 14:00:00 +00:00 (in 2h) for 1h`. */
-export function whenText({ start, seconds }: Pick<Window, 'start' | 'seconds'>, now: number): string {
+export function formatWindowTime({ start, seconds }: Pick<MaintenanceWindowInfo, 'start' | 'seconds'>, now: number): string {
   const end = seconds === undefined ? undefined : start + seconds;
   const state =
     start > now
@@ -84,7 +84,7 @@ const ANSWERS: Readonly<Record<string, string>> = { ACCEPT: 'leaves', DECLINE: '
 /** Formats a framework's response to an inverse offer, such as `shop leaves (3m ago)`. */
 function answerText(
   { framework_id, status, timestamp }: allocator.InverseOfferStatus,
-  { frameworkName }: MaintenancePicture,
+  { frameworkName }: MaintenanceSnapshot,
   now: number,
 ): string {
   const age = formatAgeOf(int64ToNumber(timestamp.nanoseconds) / 1e9, now);
@@ -93,16 +93,16 @@ function answerText(
 }
 
 /** Returns a window as specified by docs/schemas/maintenance-show.json. */
-function windowRecord({ start, seconds, machines }: Window, picture: MaintenancePicture): object {
+function windowRecord({ start, seconds, machines }: MaintenanceWindowInfo, snapshot: MaintenanceSnapshot): object {
   return {
     start: timeRecord(start),
     end: seconds === undefined ? null : timeRecord(start + seconds),
     duration_seconds: seconds ?? null,
-    machines: machines.map((machine) => machineRecord(machine, picture)),
+    machines: machines.map((machine) => machineRecord(machine, snapshot)),
   };
 }
 
-function machineRecord({ id, mode, agents, answers }: Machine, { frameworkName }: MaintenancePicture): object {
+function machineRecord({ id, mode, agents, answers }: MaintenanceMachine, { frameworkName }: MaintenanceSnapshot): object {
   return {
     hostname: id.hostname ?? null,
     ip: id.ip ?? null,

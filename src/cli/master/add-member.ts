@@ -11,13 +11,13 @@ import {
   leaderOf,
   type MemberRow,
   memberRows,
-  type Tolerance,
-  toleranceOf,
-  toleranceText,
+  type FailureTolerance,
+  failureToleranceOf,
+  failureToleranceText,
   votersOf,
 } from '../../views/facts/member-rows.js';
-import { type ChangeOptions, carryOut } from './change-members.js';
-import { askLeader, type MastersSession } from './masters-session.js';
+import { type MembershipChangeOptions, applyMembershipChange } from './change-members.js';
+import { fetchMembersFromLeader, type MastersSession } from './masters-session.js';
 
 /** JSON output, specified by docs/schemas/master-add.json. */
 interface AddResult {
@@ -25,13 +25,13 @@ interface AddResult {
   /** Member ID, or null in a dry run. */
   readonly id: string | null;
   readonly raft_address: string;
-  readonly before: Tolerance;
-  readonly after: Tolerance;
+  readonly before: FailureTolerance;
+  readonly after: FailureTolerance;
   readonly dry_run: boolean;
 }
 
 /** Parses `NAME=HOST:PORT`. Throws BAD_INPUT. */
-export function parseNewcomer(text: string): NamedAddress {
+export function parseNewMember(text: string): NamedAddress {
   const newcomer = parseNamedAddress(text);
   if (!isRejection(newcomer)) return newcomer;
   throw new MesoError('BAD_INPUT', newcomer.message, { suggestions: ['mesoctl master add m4=10.0.0.4:5060'] });
@@ -40,21 +40,21 @@ export function parseNewcomer(text: string): NamedAddress {
 /** Returns the exit status. */
 export async function addMember(
   newcomer: NamedAddress,
-  options: ChangeOptions,
+  options: MembershipChangeOptions,
   session: MastersSession,
 ): Promise<number> {
   const { console } = session;
-  const rows = await askLeader(session);
-  const namesake = rows.find(({ member }) => member.name === newcomer.name);
-  if (namesake !== undefined) throw isMemberAlready(namesake, newcomer);
+  const rows = await fetchMembersFromLeader(session);
+  const existing = rows.find(({ member }) => member.name === newcomer.name);
+  if (existing !== undefined) throw alreadyMemberError(existing, newcomer);
   const voters = votersOf(rows);
-  const before = toleranceOf(voters);
-  const expected = toleranceOf([...voters, { state: 'connected' }]);
+  const before = failureToleranceOf(voters);
+  const expected = failureToleranceOf([...voters, { state: 'connected' }]);
   if (options.dryRun) {
     await console.print(
       options.json
         ? jsonOf(newcomer, { id: null, before, after: expected, dryRun: true })
-        : `would add ${newcomer.name} at ${newcomer.address}: ${toleranceText(before)}, then ${toleranceText(expected)}\n`,
+        : `would add ${newcomer.name} at ${newcomer.address}: ${failureToleranceText(before)}, then ${failureToleranceText(expected)}\n`,
     );
     return 0;
   }
@@ -62,22 +62,22 @@ export async function addMember(
   console.hint(
     `Start ${newcomer.name} now, if it does not run: ${sh`mesoctl master start --name ${newcomer.name} --join ${leader}`}`,
   );
-  const outcome = await carryOut(additionOf(newcomer), session);
+  const outcome = await applyMembershipChange(additionOf(newcomer), session);
   if (outcome.kind === 'left') return outcome.exitStatus;
   const now = memberRows({ ...outcome, isLeader: true });
   const id = now.find(({ member }) => member.name === newcomer.name)?.member.id ?? null;
-  const after = toleranceOf(votersOf(now));
+  const after = failureToleranceOf(votersOf(now));
   await console.print(
     options.json
       ? jsonOf(newcomer, { id, before, after, dryRun: false })
-      : `Added ${newcomer.name} (${newcomer.address}); it votes. ${toleranceText(after)}\n`,
+      : `Added ${newcomer.name} (${newcomer.address}); it votes. ${failureToleranceText(after)}\n`,
   );
   if (after.voters % 2 === 0)
     console.hint(`${after.voters} voters survive no more than ${after.voters - 1} do: an odd number is better.`);
   return 0;
 }
 
-function additionOf({ name, address }: NamedAddress): Parameters<typeof carryOut>[0] {
+function additionOf({ name, address }: NamedAddress): Parameters<typeof applyMembershipChange>[0] {
   return {
     call: { type: 'ADD_MEMBER', add_member: { name, raft_address: address } },
     what: `the addition of ${name}`,
@@ -87,7 +87,7 @@ function additionOf({ name, address }: NamedAddress): Parameters<typeof carryOut
   };
 }
 
-function isMemberAlready({ member }: MemberRow, { name, address }: NamedAddress): MesoError {
+function alreadyMemberError({ member }: MemberRow, { name, address }: NamedAddress): MesoError {
   const isSame = member.raft_address === address;
   const text =
     member.role === 'LEARNER'
@@ -99,14 +99,14 @@ function isMemberAlready({ member }: MemberRow, { name, address }: NamedAddress)
   });
 }
 
-interface Facts {
+interface AdditionDetails {
   readonly id: string | null;
-  readonly before: Tolerance;
-  readonly after: Tolerance;
+  readonly before: FailureTolerance;
+  readonly after: FailureTolerance;
   readonly dryRun: boolean;
 }
 
-function jsonOf({ name, address }: NamedAddress, { id, before, after, dryRun }: Facts): string {
+function jsonOf({ name, address }: NamedAddress, { id, before, after, dryRun }: AdditionDetails): string {
   const result: AddResult = { name, id, raft_address: address, before, after, dry_run: dryRun };
   return `${JSON.stringify(result, null, 2)}\n`;
 }

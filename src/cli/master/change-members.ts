@@ -6,7 +6,7 @@
  */
 import { MesoError, type MesoErrorCode } from '../../base/error.js';
 import { findNearest } from '../../base/text/nearest.js';
-import { stateText } from '../../views/facts/member-columns.js';
+import { memberStateText } from '../../views/facts/member-columns.js';
 import type { MemberRow } from '../../views/facts/member-rows.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import { outcomeUnknown } from '../cluster/outcome-unknown.js';
@@ -16,7 +16,7 @@ import { Progress } from '../progress.js';
 import { findLeader, type MastersSession } from './masters-session.js';
 
 /** Options that all membership commands share. */
-export interface ChangeOptions {
+export interface MembershipChangeOptions {
   readonly dryRun: boolean;
   readonly json: boolean;
 }
@@ -38,14 +38,14 @@ export type ChangeOutcome =
   | { readonly kind: 'left'; readonly exitStatus: number };
 
 /** Error codes after which the change may have been applied or may still be in progress. */
-const UNSURE: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>([
+const INDETERMINATE_CODES: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>([
   'OUTCOME_UNKNOWN',
   'NO_LEADER',
   'NO_MASTER',
   'CONNECTION_LOST',
 ]);
 
-export async function carryOut(change: MembershipChange, session: MastersSession): Promise<ChangeOutcome> {
+export async function applyMembershipChange(change: MembershipChange, session: MastersSession): Promise<ChangeOutcome> {
   const { client, console, timeoutMs, nowMs } = session;
   const interrupts = new Interrupts(1);
   const progress = new Progress(console, change.progress, nowMs);
@@ -60,7 +60,7 @@ export async function carryOut(change: MembershipChange, session: MastersSession
       console.say(`mesoctl: stopped waiting; ${change.goesOn}`);
       return { kind: 'left', exitStatus: 128 + (interrupts.first?.signal ?? 0) };
     }
-    return { kind: 'done', members: await whatBecame(change, error, session) };
+    return { kind: 'done', members: await resolveOutcome(change, error, session) };
   } finally {
     progress.end();
     interrupts.close();
@@ -71,7 +71,7 @@ export async function carryOut(change: MembershipChange, session: MastersSession
  * Checks the outcome after an error. Resolves if the change was applied anyway, and otherwise rejects with the most
  * specific error.
  */
-async function whatBecame(
+async function resolveOutcome(
   change: MembershipChange,
   error: unknown,
   session: MastersSession,
@@ -79,7 +79,7 @@ async function whatBecame(
   if (!(error instanceof MesoError)) throw error;
   if (error.code === 'TIMEOUT')
     throw new MesoError('TIMEOUT', `${error.message}; ${change.goesOn}`, { suggestions: ['mesoctl master list'] });
-  if (!UNSURE.has(error.code)) throw error;
+  if (!INDETERMINATE_CODES.has(error.code)) throw error;
   const seen = await findLeader(session).catch(() => undefined);
   if (seen?.isLeader === true && change.isDone(seen.members)) return seen.members;
   if (error.code === 'OUTCOME_UNKNOWN') throw outcomeUnknown(change.what, error, 'mesoctl master list');
@@ -90,7 +90,7 @@ async function whatBecame(
 }
 
 /** The member of that name. Throws NOT_FOUND. */
-export function memberCalled(name: string, rows: readonly MemberRow[]): MemberRow {
+export function memberByName(name: string, rows: readonly MemberRow[]): MemberRow {
   const found = rows.find(({ member }) => member.name === name);
   if (found !== undefined) return found;
   const names = rows.map(({ member }) => member.name);
@@ -105,5 +105,5 @@ export function memberCalled(name: string, rows: readonly MemberRow[]): MemberRo
 /** Describes a member, such as `m3 voter 10.0.0.3:5060 silent 3s`. */
 export function memberText(row: MemberRow): string {
   const { name, role, leader, raft_address } = row.member;
-  return `${name} ${leader ? 'leader' : role.toLowerCase()} ${raft_address} ${stateText(row)}`;
+  return `${name} ${leader ? 'leader' : role.toLowerCase()} ${raft_address} ${memberStateText(row)}`;
 }

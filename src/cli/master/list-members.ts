@@ -1,13 +1,13 @@
 /** Implements `master list`: prints the leader's view of the masters, or another master's view with a warning. */
 import type { SeenMembers } from '../../client/operator-client.js';
 import { formatAddress } from '../../net/address.js';
-import { plainContext } from '../../views/facts/field.js';
+import { plainRowContext } from '../../views/facts/field.js';
 import { MEMBER_COLUMNS, shortMemberId } from '../../views/facts/member-columns.js';
-import { leaderOf, type MemberRow, toleranceOf, toleranceText, votersOf } from '../../views/facts/member-rows.js';
+import { leaderOf, type MemberRow, failureToleranceOf, failureToleranceText, votersOf } from '../../views/facts/member-rows.js';
 import { type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
 import { chooseColumns, type ListFlags } from '../list/list-options.js';
 import { ListTable } from '../list/list-table.js';
-import { formatDocument, outputFormOf } from '../output-form.js';
+import { formatDocument, outputFormatOf } from '../output-form.js';
 import type { MastersSession } from './masters-session.js';
 import { rowsWithReleases } from './member-releases.js';
 
@@ -20,12 +20,12 @@ export function listMembers(flags: MemberListFlags): Promise<void> {
 
 /** Throws BAD_INPUT for invalid flags before the cluster is contacted. */
 function checkFlags(flags: MemberListFlags): void {
-  chooseColumns(flags.columns, outputFormOf(flags), MEMBER_COLUMNS);
+  chooseColumns(flags.columns, outputFormatOf(flags), MEMBER_COLUMNS);
 }
 
 export async function printMembers(flags: MemberListFlags, session: MastersSession): Promise<void> {
   const { client, console, timeoutMs } = session;
-  const form = outputFormOf(flags);
+  const form = outputFormatOf(flags);
   const { seen, rows } = await withinTimeout(timeoutMs, 'the list of masters', async (signal) => {
     const seen = await client.members({ signal });
     return { seen, rows: await rowsWithReleases(client, seen, signal) };
@@ -44,7 +44,7 @@ export async function printMembers(flags: MemberListFlags, session: MastersSessi
   if (rows.length === 0) return;
   const lines = form === 'name' ? rows.map(({ member }) => member.name) : tableLines(flags, rows, console);
   await console.print(`${lines.join('\n')}\n`);
-  console.hint(`${toleranceText(toleranceOf(votersOf(rows)))}${seen.isLeader ? '' : ', as far as is known from here'}`);
+  console.hint(`${failureToleranceText(failureToleranceOf(votersOf(rows)))}${seen.isLeader ? '' : ', as far as is known from here'}`);
 }
 
 function tableLines(
@@ -52,9 +52,9 @@ function tableLines(
   rows: readonly MemberRow[],
   console: MastersSession['console'],
 ): readonly string[] {
-  const form = outputFormOf(flags);
+  const form = outputFormatOf(flags);
   const isUncut = flags.columns !== undefined || form === 'wide';
-  const context = plainContext(0, form === 'wide' ? (id) => id : shortMemberId);
+  const context = plainRowContext(0, form === 'wide' ? (id) => id : shortMemberId);
   const table = new ListTable(rows, context, {
     columns: chooseColumns(flags.columns, form, MEMBER_COLUMNS),
     available: isUncut ? undefined : console.columns,

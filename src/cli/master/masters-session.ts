@@ -4,13 +4,13 @@ import { pause } from '../../client/back-off.js';
 import type { OperatorClient, SeenMembers } from '../../client/operator-client.js';
 import { formatAddress } from '../../net/address.js';
 import { leaderOf, type MemberRow, majorityOf, memberRows, votersOf } from '../../views/facts/member-rows.js';
-import { type Session, withinTimeout } from '../cluster/session.js';
+import { type ClusterSession, withinTimeout } from '../cluster/session.js';
 
 export type MastersClient = Pick<
   OperatorClient,
   'changeMembers' | 'getInfo' | 'members' | 'memberVersions' | 'openSnapshot'
 >;
-export type MastersSession = Session<MastersClient>;
+export type MastersSession = ClusterSession<MastersClient>;
 
 /** Maximum wait for a leader, which is much longer than an election. */
 const LEADER_WAIT_MS = 10_000;
@@ -35,7 +35,7 @@ export async function findLeader(
 }
 
 /** Returns the leader's member list. Rejects with NO_LEADER if no leader responds. */
-export async function askLeader(session: MastersSession): Promise<readonly MemberRow[]> {
+export async function fetchMembersFromLeader(session: MastersSession): Promise<readonly MemberRow[]> {
   const seen = await findLeader(session);
   const rows = memberRows(seen);
   if (seen.isLeader) return rows;

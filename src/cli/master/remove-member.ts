@@ -10,17 +10,17 @@ import {
   type MemberRow,
   majorityOf,
   memberRows,
-  type Tolerance,
-  toleranceOf,
-  toleranceText,
+  type FailureTolerance,
+  failureToleranceOf,
+  failureToleranceText,
   votersOf,
 } from '../../views/facts/member-rows.js';
 import { clusterNameOf } from '../cluster/cluster-name.js';
-import { confirmByName, type NameOptions } from '../confirm.js';
-import { type ChangeOptions, carryOut, memberCalled, memberText } from './change-members.js';
-import { askLeader, findLeader, type MastersSession } from './masters-session.js';
+import { confirmByName, type NameConfirmationOptions } from '../confirm.js';
+import { type MembershipChangeOptions, applyMembershipChange, memberByName, memberText } from './change-members.js';
+import { fetchMembersFromLeader, findLeader, type MastersSession } from './masters-session.js';
 
-export interface RemoveOptions extends ChangeOptions, NameOptions {
+export interface RemoveOptions extends MembershipChangeOptions, NameConfirmationOptions {
   /** Value of `--yes`, which is not sufficient for this command. */
   readonly yes: boolean;
 }
@@ -30,8 +30,8 @@ interface RemoveResult {
   readonly name: string;
   readonly id: string;
   readonly raft_address: string;
-  readonly before: Tolerance;
-  readonly after: Tolerance;
+  readonly before: FailureTolerance;
+  readonly after: FailureTolerance;
   /** The leader after the removal. Null in a dry run that removes the leader, or if no configured master knows it. */
   readonly leader: string | null;
   readonly dry_run: boolean;
@@ -40,46 +40,46 @@ interface RemoveResult {
 interface Removal {
   readonly target: MemberRow;
   readonly stay: readonly MemberRow[];
-  readonly before: Tolerance;
+  readonly before: FailureTolerance;
 }
 
 /** Returns the exit status. */
 export async function removeMember(name: string, options: RemoveOptions, session: MastersSession): Promise<number> {
   const { console } = session;
-  const removal = judge(name, await askLeader(session));
+  const removal = validateRemoval(name, await fetchMembersFromLeader(session));
   const { target, stay, before } = removal;
-  const expected = toleranceOf(votersOf(stay));
+  const expected = failureToleranceOf(votersOf(stay));
   if (options.dryRun) {
     const leader = leaderOf(stay)?.name;
     await console.print(
       options.json
         ? jsonOf(removal, expected, leader, true)
-        : `would remove ${memberText(target)}: ${toleranceText(before)}, then ${toleranceText(expected)}\n`,
+        : `would remove ${memberText(target)}: ${failureToleranceText(before)}, then ${failureToleranceText(expected)}\n`,
     );
     return 0;
   }
-  if (!(await mayRemove(removal, options, session))) return 1;
-  const outcome = await carryOut(removalOf(target), session);
+  if (!(await confirmRemoval(removal, options, session))) return 1;
+  const outcome = await applyMembershipChange(removalOf(target), session);
   if (outcome.kind === 'left') return outcome.exitStatus;
   const now = memberRows({ ...outcome, isLeader: true });
   const leader = target.member.leader ? await successorOf(name, session) : leaderOf(now)?.name;
-  const after = toleranceOf(votersOf(now.length === 0 ? stay : now));
+  const after = failureToleranceOf(votersOf(now.length === 0 ? stay : now));
   await console.print(
     options.json
       ? jsonOf(removal, after, leader, false)
-      : `Removed ${name} (${target.member.raft_address}). ${leadText(leader)}; ${toleranceText(after)}\n`,
+      : `Removed ${name} (${target.member.raft_address}). ${leadText(leader)}; ${failureToleranceText(after)}\n`,
   );
   console.hint(`Stop ${name} if it still runs, and delete its work directory: it cannot come back with it.`);
   return 0;
 }
 
 /** Validates the removal by the leader's rules. Throws NOT_FOUND or REFUSED. */
-function judge(name: string, rows: readonly MemberRow[]): Removal {
-  const target = memberCalled(name, rows);
+function validateRemoval(name: string, rows: readonly MemberRow[]): Removal {
+  const target = memberByName(name, rows);
   const stay = rows.filter((row) => row !== target);
   const voters = votersOf(rows);
   const remaining = votersOf(stay);
-  const removal = { target, stay, before: toleranceOf(voters) };
+  const removal = { target, stay, before: failureToleranceOf(voters) };
   if (remaining.length === voters.length) return removal;
   if (remaining.length === 0)
     throw new MesoError('REFUSED', `${name} is the only voter; add another master before it leaves`, {
@@ -96,7 +96,7 @@ function judge(name: string, rows: readonly MemberRow[]): Removal {
   });
 }
 
-async function mayRemove(
+async function confirmRemoval(
   { target, stay, before }: Removal,
   options: RemoveOptions,
   session: MastersSession,
@@ -105,7 +105,7 @@ async function mayRemove(
   const { name, leader } = target.member;
   const items = [
     memberText(target),
-    `now ${toleranceText(before)}, then ${toleranceText(toleranceOf(votersOf(stay)))}`,
+    `now ${failureToleranceText(before)}, then ${failureToleranceText(failureToleranceOf(votersOf(stay)))}`,
     ...(leader ? ['it leads: another master is elected'] : []),
   ];
   if (options.yes && options.confirm === undefined)
@@ -116,7 +116,7 @@ async function mayRemove(
   return confirmByName({ text: `Remove ${name} from ${cluster}?`, items, name }, options, session.console);
 }
 
-function removalOf({ member: { name, id } }: MemberRow): Parameters<typeof carryOut>[0] {
+function removalOf({ member: { name, id } }: MemberRow): Parameters<typeof applyMembershipChange>[0] {
   return {
     call: { type: 'REMOVE_MEMBER', remove_member: { name } },
     what: `the removal of ${name}`,
@@ -138,7 +138,7 @@ function leadText(leader: string | undefined): string {
   return leader === undefined ? 'Who leads now, another master knows' : `${leader} leads`;
 }
 
-function jsonOf({ target, before }: Removal, after: Tolerance, leader: string | undefined, dryRun: boolean): string {
+function jsonOf({ target, before }: Removal, after: FailureTolerance, leader: string | undefined, dryRun: boolean): string {
   const { name, id, raft_address } = target.member;
   const result: RemoveResult = { name, id, raft_address, before, after, leader: leader ?? null, dry_run: dryRun };
   return `${JSON.stringify(result, null, 2)}\n`;

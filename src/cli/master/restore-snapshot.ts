@@ -14,15 +14,15 @@ import {
   type RegistrySnapshot,
   readSnapshot,
 } from '../../daemon/master/registry/registry-snapshot.js';
-import { markForServices, servicesMark } from '../../daemon/master/services-choice.js';
-import { giveToOwner } from '../../daemon/master/work-dir-owner.js';
+import { markForServices, servicesMarkerPath } from '../../daemon/master/services-choice.js';
+import { chownToWorkDirOwner } from '../../daemon/master/work-dir-owner.js';
 import { formatAddress, parseAddress } from '../../net/address.js';
 import { MEMBER_NAME } from '../../wire/validation/extension-call.js';
-import { confirmByName, type NameOptions } from '../confirm.js';
+import { confirmByName, type NameConfirmationOptions } from '../confirm.js';
 import type { Console } from '../console.js';
-import type { ChangeOptions } from './change-members.js';
+import type { MembershipChangeOptions } from './change-members.js';
 
-export interface RestoreOptions extends ChangeOptions, NameOptions {
+export interface RestoreOptions extends MembershipChangeOptions, NameConfirmationOptions {
   readonly file: string;
   readonly workDir: string;
   /** Member name. Undefined selects the default of `master start` on this machine. */
@@ -82,9 +82,9 @@ async function restore(plan: Plan): Promise<{ readonly clusterId: string; readon
   const written = [registryFile(workDir), registryDirectory(workDir)];
   if (snapshot.hasServices) {
     await markForServices(workDir);
-    written.push(servicesMark(workDir));
+    written.push(servicesMarkerPath(workDir));
   }
-  return { clusterId, owner: giveToOwner(workDir, written) };
+  return { clusterId, owner: chownToWorkDirOwner(workDir, written) };
 }
 
 /** Reads and verifies everything, writes nothing. Throws BAD_INPUT, REFUSED, WORK_DIR_CORRUPT, WORK_DIR_NEWER or DISK. */

@@ -14,7 +14,7 @@ import { Interrupts } from '../interrupts.js';
 import { Progress } from '../progress.js';
 import type { MastersSession } from './masters-session.js';
 
-export interface SaveOptions {
+export interface SaveSnapshotOptions {
   /** Overwrites an existing file. */
   readonly force: boolean;
   readonly json: boolean;
@@ -33,7 +33,7 @@ interface SaveResult {
 const STALL_MS = 30_000;
 
 /** Returns the exit status. */
-export async function saveSnapshot(file: string, options: SaveOptions, session: MastersSession): Promise<number> {
+export async function saveSnapshot(file: string, options: SaveSnapshotOptions, session: MastersSession): Promise<number> {
   const { console } = session;
   const path = resolve(file);
   await checkTarget(file, path, options);
@@ -71,7 +71,7 @@ function textOf({ file, size_bytes, index }: SaveResult): string {
 }
 
 /** Validates the target path before the cluster is contacted. Throws BAD_INPUT or REFUSED. */
-async function checkTarget(file: string, path: string, { force }: SaveOptions): Promise<void> {
+async function checkTarget(file: string, path: string, { force }: SaveSnapshotOptions): Promise<void> {
   if (file === '-' || file === '')
     throw new MesoError('BAD_INPUT', 'a snapshot is saved to a file, which gets its name when it is verified', {
       suggestions: ['mesoctl master snapshot save registry.snapshot'],
@@ -152,7 +152,7 @@ function cutOff(bytes: number, sizeBytes: number): MesoError {
 }
 
 /** Moves the temporary file into place. Without `force` it uses link(), which fails instead of overwriting a file. */
-async function publish(part: string, path: string, file: string, { force }: SaveOptions): Promise<void> {
+async function publish(part: string, path: string, file: string, { force }: SaveSnapshotOptions): Promise<void> {
   try {
     if (force) await rename(part, path);
     else await link(part, path);

@@ -3,10 +3,10 @@
  * confirmation prompt.
  */
 import { MesoError } from '../../base/error.js';
-import { stateText } from '../../views/facts/member-columns.js';
+import { memberStateText } from '../../views/facts/member-columns.js';
 import { leaderOf, type MemberRow } from '../../views/facts/member-rows.js';
-import { type ChangeOptions, carryOut, memberCalled } from './change-members.js';
-import { askLeader, type MastersSession } from './masters-session.js';
+import { type MembershipChangeOptions, applyMembershipChange, memberByName } from './change-members.js';
+import { fetchMembersFromLeader, type MastersSession } from './masters-session.js';
 
 /** JSON output, specified by docs/schemas/master-transfer.json. */
 interface TransferResult {
@@ -19,17 +19,17 @@ interface TransferResult {
 /** Returns the exit status. */
 export async function transferLeadership(
   name: string,
-  options: ChangeOptions,
+  options: MembershipChangeOptions,
   session: MastersSession,
 ): Promise<number> {
   const { console } = session;
-  const rows = await askLeader(session);
-  const target = memberCalled(name, rows);
+  const rows = await fetchMembersFromLeader(session);
+  const target = memberByName(name, rows);
   const from = leaderOf(rows)?.name ?? '';
   const isNeeded = !target.member.leader;
-  if (isNeeded) judge(target);
+  if (isNeeded) validateTarget(target);
   if (isNeeded && !options.dryRun) {
-    const outcome = await carryOut(transferTo(target), session);
+    const outcome = await applyMembershipChange(transferTo(target), session);
     if (outcome.kind === 'left') return outcome.exitStatus;
   }
   const result: TransferResult = { leader: name, from, dry_run: options.dryRun };
@@ -38,7 +38,7 @@ export async function transferLeadership(
 }
 
 /** Checks by the leader's rules that `target` can lead. Throws REFUSED. */
-function judge(target: MemberRow): void {
+function validateTarget(target: MemberRow): void {
   const { member, state } = target;
   const suggestions = ['mesoctl master list'];
   if (member.role !== 'VOTER') {
@@ -46,10 +46,10 @@ function judge(target: MemberRow): void {
     throw new MesoError('REFUSED', `${member.name} is ${what}: only a voter can lead`, { suggestions });
   }
   if (state !== 'connected')
-    throw new MesoError('REFUSED', `${member.name} is ${stateText(target)}: it cannot lead now`, { suggestions });
+    throw new MesoError('REFUSED', `${member.name} is ${memberStateText(target)}: it cannot lead now`, { suggestions });
 }
 
-function transferTo({ member: { name } }: MemberRow): Parameters<typeof carryOut>[0] {
+function transferTo({ member: { name } }: MemberRow): Parameters<typeof applyMembershipChange>[0] {
   return {
     call: { type: 'TRANSFER_LEADERSHIP', transfer_leadership: { name } },
     what: `the transfer to ${name}`,

@@ -4,11 +4,11 @@
  */
 import * as mesos from '../../wire/gen/mesos.js';
 import { findTaskRefusal } from './judge-task.js';
-import { findRefusedUse, keyOf, type OldTask, read, TaskUses, type Use, type Verdict } from './task-uses.js';
+import { findRefusedUse, featureKey, type MesosStateTask, read, TaskFeatureAnalyzer, type FeatureUse, type SupportLevel } from './task-uses.js';
 
 type Json = Readonly<Record<string, unknown>>;
 
-export interface CountedUse extends Use {
+export interface CountedFeatureUse extends FeatureUse {
   /** Number of tasks that use the feature. Undefined for a feature of the framework itself. */
   readonly tasks: number | undefined;
 }
@@ -24,23 +24,23 @@ export interface FrameworkReport {
   readonly isConnected: boolean;
   readonly tasks: number;
   readonly agents: number;
-  readonly uses: readonly CountedUse[];
+  readonly uses: readonly CountedFeatureUse[];
 }
 
 /** Support status of each scheduler transport. test/commands/migrate.test.ts verifies it against a real master. */
-export const DRIVERS: Readonly<Record<FrameworkReport['driver'], Use>> = {
+export const SCHEDULER_DRIVER_SUPPORT: Readonly<Record<FrameworkReport['driver'], FeatureUse>> = {
   libmesos: { what: 'the old driver (libmesos)', verdict: 'works', hint: undefined, needs: [] },
   http: { what: 'the v1 HTTP API', verdict: 'works', hint: undefined, needs: [] },
 };
 
 /** Agent features that the tasks require. */
-export interface AgentNeeds {
+export interface AgentRequirements {
   readonly isolators: ReadonlySet<string>;
   /** IDs of the agents that run Docker containers. */
   readonly withEngine: ReadonlySet<string>;
 }
 
-type Counts = Map<string, { readonly use: Use; tasks: number }>;
+type Counts = Map<string, { readonly use: FeatureUse; tasks: number }>;
 
 interface Tally {
   tasks: number;
@@ -52,16 +52,16 @@ interface Tally {
   readonly refusals: Map<string, { readonly custom: Counts; readonly group: Counts }>;
 }
 
-export class FrameworkUses {
-  readonly #ofTasks = new TaskUses();
+export class FrameworkFeatureCollector {
+  readonly #ofTasks = new TaskFeatureAnalyzer();
   readonly #tallies = new Map<string, Tally>();
   readonly #executors = new Map<string, Set<string>>();
   /** `FRAMEWORK_ID EXECUTOR_ID` of each executor of type DEFAULT. */
   readonly #defaultExecutors = new Set<string>();
-  readonly needs = { isolators: new Set<string>(), withEngine: new Set<string>() } satisfies AgentNeeds;
+  readonly needs = { isolators: new Set<string>(), withEngine: new Set<string>() } satisfies AgentRequirements;
 
   /** Records one element of `frameworks.tasks`. */
-  addTask(task: OldTask): void {
+  addTask(task: MesosStateTask): void {
     const tally = this.#tallyOf(text(task.framework_id));
     const agentId = text(task.slave_id);
     const isCommand = text(task.executor_id) === '';
@@ -92,7 +92,7 @@ export class FrameworkUses {
    * Builds the report for an element of `frameworks`, given without its tasks. `more` returns the features that a role
    * uses.
    */
-  reportOf(framework: Json, more: (role: string) => readonly Use[]): FrameworkReport {
+  reportOf(framework: Json, more: (role: string) => readonly FeatureUse[]): FrameworkReport {
     const id = text(framework.id);
     const { agents, refusals, tasks, uses, usesWithin } = this.#tallyOf(id);
     const executors = [...(this.#executors.get(id) ?? [])];
@@ -106,11 +106,11 @@ export class FrameworkUses {
     const roles = Array.isArray(framework.roles) ? framework.roles.map(text) : [text(framework.role ?? '*')];
     const driver = text(framework.pid) === '' ? 'http' : 'libmesos';
     const uncounted = [
-      DRIVERS[driver],
+      SCHEDULER_DRIVER_SUPPORT[driver],
       // The built-in scheduler is also named marathon, but it uses the HTTP API.
       ...(driver === 'libmesos' && framework.name === 'marathon' ? [MARATHON] : []),
       ...usesOfExecutors(executors),
-      ...usesOfLent(framework),
+      ...revocableResourceUses(framework),
       ...roles.flatMap(more),
     ];
     const all = [
@@ -127,7 +127,7 @@ export class FrameworkUses {
       isConnected: framework.connected === undefined ? framework.active !== false : framework.connected === true,
       tasks,
       agents: agents.size,
-      uses: all.sort((a, b) => VERDICTS.indexOf(a.verdict) - VERDICTS.indexOf(b.verdict)),
+      uses: all.sort((a, b) => SUPPORT_LEVELS.indexOf(a.verdict) - SUPPORT_LEVELS.indexOf(b.verdict)),
     };
   }
 
@@ -148,7 +148,7 @@ const DEFAULT_EXECUTOR = '';
 const EXECUTOR_ID = { value: 'e' };
 
 /** Checks the task as a whole. A refusal that one of its `uses` shows already is not counted again. */
-function countRefusals(tally: Tally, task: OldTask, uses: readonly Use[]): void {
+function countRefusals(tally: Tally, task: MesosStateTask, uses: readonly FeatureUse[]): void {
   const executorId = text(task.executor_id);
   const isShown = uses.some(({ verdict }) => verdict === 'no');
   if (executorId === '') {
@@ -166,7 +166,7 @@ function countRefusals(tally: Tally, task: OldTask, uses: readonly Use[]): void 
 }
 
 /** Derives the executor features in use from the executors' serialized commands. */
-function usesOfExecutors(commands: readonly string[]): readonly Use[] {
+function usesOfExecutors(commands: readonly string[]): readonly FeatureUse[] {
   const own = commands.filter((command) => command !== DEFAULT_EXECUTOR);
   const refused = own.map(refusedCommand).find((field) => field !== undefined);
   return [
@@ -178,18 +178,18 @@ function usesOfExecutors(commands: readonly string[]): readonly Use[] {
 }
 
 /** All support levels, worst first. */
-export const VERDICTS: readonly Verdict[] = ['no', 'otherwise', 'ignored', 'works'];
+export const SUPPORT_LEVELS: readonly SupportLevel[] = ['no', 'otherwise', 'ignored', 'works'];
 
-const works = (what: string): Use => ({ what, verdict: 'works', hint: undefined, needs: [] });
+const works = (what: string): FeatureUse => ({ what, verdict: 'works', hint: undefined, needs: [] });
 const COMMAND_TASK = works('command tasks');
 const GROUPS = works('task groups (default executor)');
-const EXECUTORS: Use = {
+const EXECUTORS: FeatureUse = {
   what: 'executors of its own',
   verdict: 'otherwise',
   hint: 'libmesos stays on the agents if they load it; for Java, --native-java-library names it',
   needs: [],
 };
-const MARATHON: Use = {
+const MARATHON: FeatureUse = {
   what: 'Marathon itself',
   verdict: 'otherwise',
   hint: 'masters with --no-services, which leave it its name and port 8080; or its apps move without it, by mesoctl app import',
@@ -210,14 +210,14 @@ function refusedCommand(written: string): string | undefined {
 }
 
 /** Reports whether the framework uses revocable resources. */
-function usesOfLent({ used_resources: used }: Json): readonly Use[] {
-  const lent = Object.entries(used ?? {}).some(([name, amount]) => name.endsWith('_revocable') && amount !== 0);
+function revocableResourceUses({ used_resources: used }: Json): readonly FeatureUse[] {
+  const isRevocable = Object.entries(used ?? {}).some(([name, amount]) => name.endsWith('_revocable') && amount !== 0);
   const hint = 'agents that lend, with --resource-estimator';
-  return lent ? [{ what: 'revocable resources', verdict: 'otherwise', hint, needs: [] }] : [];
+  return isRevocable ? [{ what: 'revocable resources', verdict: 'otherwise', hint, needs: [] }] : [];
 }
 
-function count(uses: Counts, use: Use, tasks = 1): void {
-  const key = keyOf(use);
+function count(uses: Counts, use: FeatureUse, tasks = 1): void {
+  const key = featureKey(use);
   const known = uses.get(key);
   if (known === undefined) uses.set(key, { use, tasks });
   else known.tasks += tasks;

@@ -9,7 +9,7 @@ import { parseJsonText } from '../../wire/json.js';
 /**
  * Element handlers by array path without indexes, such as `frameworks.tasks`. An undefined handler skips the elements.
  */
-export type TakenLists = Readonly<Record<string, ((item: Readonly<Record<string, unknown>>) => void) | undefined>>;
+export type StreamedArrayHandlers = Readonly<Record<string, ((item: Readonly<Record<string, unknown>>) => void) | undefined>>;
 
 const [QUOTE, BACKSLASH] = [0x22, 0x5c];
 const [LIST, END_OF_LIST, OBJECT, END_OF_OBJECT] = [0x5b, 0x5d, 0x7b, 0x7d];
@@ -21,8 +21,8 @@ interface Level {
   readonly path: string;
 }
 
-export class JsonParts {
-  readonly #lists: TakenLists;
+export class StreamingJsonParser {
+  readonly #lists: StreamedArrayHandlers;
   readonly #levels: Level[] = [];
   /** The document without the streamed elements. */
   #rest = Buffer.allocUnsafe(64 * 1024);
@@ -33,18 +33,18 @@ export class JsonParts {
   #textStart = 0;
   #textEnd = 0;
   /** Path of the array that is currently being streamed. */
-  #taken: string | undefined;
+  #streamedPath: string | undefined;
   /** Nesting depth within the current element, or 0 between elements. */
   #depth = 0;
   #pieces: Buffer[] = [];
 
-  constructor(lists: TakenLists) {
+  constructor(lists: StreamedArrayHandlers) {
     this.#lists = lists;
   }
 
   write(chunk: Buffer): void {
     let at = 0;
-    while (at < chunk.length) at = this.#taken === undefined ? this.#readRest(chunk, at) : this.#readItems(chunk, at);
+    while (at < chunk.length) at = this.#streamedPath === undefined ? this.#readRest(chunk, at) : this.#readItems(chunk, at);
   }
 
   end(): Readonly<Record<string, unknown>> {
@@ -66,7 +66,7 @@ export class JsonParts {
       } else if (byte === LIST || byte === OBJECT) {
         const path = this.#open(byte === LIST);
         if (byte === LIST && Object.hasOwn(this.#lists, path)) {
-          this.#taken = path;
+          this.#streamedPath = path;
           return at + 1;
         }
       } else if (byte === END_OF_LIST || byte === END_OF_OBJECT) this.#levels.pop();
@@ -105,7 +105,7 @@ export class JsonParts {
   #endList(byte: number, at: number): number {
     this.#keep(byte);
     this.#levels.pop();
-    this.#taken = undefined;
+    this.#streamedPath = undefined;
     [this.#depth, this.#isInText, this.#isEscaped] = [0, false, false];
     return at + 1;
   }
@@ -124,8 +124,8 @@ export class JsonParts {
     return path;
   }
 
-  #handler(): TakenLists[string] {
-    return this.#taken === undefined ? undefined : this.#lists[this.#taken];
+  #handler(): StreamedArrayHandlers[string] {
+    return this.#streamedPath === undefined ? undefined : this.#lists[this.#streamedPath];
   }
 
   #keepPiece(piece: Buffer): void {

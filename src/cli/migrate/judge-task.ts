@@ -7,22 +7,22 @@ import { isRejection } from '../../base/rejection.js';
 import { containerSize } from '../../daemon/agent/core/model/container-size.js';
 import { containerSpec } from '../../daemon/agent/shell/container-spec.js';
 import { refuseCoveredFiles, volumesIn } from '../../daemon/agent/shell/task-volumes.js';
-import { TaskPreparation } from '../../daemon/master/core/validation/preparation.js';
-import { launchComplaint, taskComplaint } from '../../daemon/master/core/validation/task.js';
+import { TaskNormalizer } from '../../daemon/master/core/validation/preparation.js';
+import { validateLaunch, validateLaunchedTask } from '../../daemon/master/core/validation/task.js';
 import { Resources } from '../../offers/resources/resources.js';
 import type { ContainerSpec } from '../../runtime/containerizer.js';
 import { containerizerFor } from '../../runtime/containerizer-names.js';
-import { findConfigFault } from '../../runtime/docker/container-config.js';
+import { validateDockerConfig } from '../../runtime/docker/container-config.js';
 import { type EffectiveTask, effectiveTask } from '../../runtime/effective-task.js';
 import { type FetchRules, planFetch } from '../../runtime/fetcher/fetch-plan.js';
 import { DEFAULT_ISOLATION, ISOLATORS, type IsolatorName } from '../../runtime/isolators/names.js';
 import { findUnsupported, unsupportedByAll } from '../../runtime/support.js';
-import { findAgentRefusal } from '../../runtime/task-refusal.js';
+import { findTaskRejection } from '../../runtime/task-refusal.js';
 import { checkVolumes } from '../../runtime/volumes/asked-volumes.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { imageOfContainer } from '../../wire/system-container.js';
 
-export interface Judgement {
+export interface TaskSupportResult {
   /** The unsupported feature, as the failed task's status would name it. */
   readonly refused: string | undefined;
   /** Required isolators that are not enabled by default. */
@@ -35,13 +35,13 @@ const TASK = { name: 't', task_id: { value: 't' }, agent_id: { value: 'A' } };
 const COMMAND = { value: 'true' };
 
 /** Checks one part of a task. Only `findTaskRefusal` checks the parts in combination. */
-export function judgeTask(asked: Partial<mesos.TaskInfo>): Judgement {
-  const requested: mesos.TaskInfo = { ...TASK, command: COMMAND, ...asked };
+export function checkTaskSupport(part: Partial<mesos.TaskInfo>): TaskSupportResult {
+  const requested: mesos.TaskInfo = { ...TASK, command: COMMAND, ...part };
   const { task } = effectiveTask(requested, undefined);
   const needsEngine = containerizerFor(task.container) === 'docker';
   const refused =
     unsupportedByAll(task) ??
-    (needsEngine && task.container !== undefined ? findConfigFault(task.container)?.message : undefined);
+    (needsEngine && task.container !== undefined ? validateDockerConfig(task.container)?.message : undefined);
   if (refused !== undefined || needsEngine) return { refused, isolators: [], needsEngine };
   const spec = specOf({ ...task, command: COMMAND }, undefined);
   const isolators = ISOLATORS.filter(
@@ -56,9 +56,9 @@ export function judgeTask(asked: Partial<mesos.TaskInfo>): Judgement {
 }
 
 /** Returns the task without the fields that no agent applies, and names those fields as `task show` does. */
-export function effectivePart(asked: Partial<mesos.TaskInfo>, isInGroup: boolean): EffectiveTask {
+export function effectivePart(part: Partial<mesos.TaskInfo>, isInGroup: boolean): EffectiveTask {
   const executor = isInGroup ? ({ executor_id: { value: 'e' }, type: 'DEFAULT' } as const) : undefined;
-  return effectiveTask({ ...TASK, ...asked }, executor);
+  return effectiveTask({ ...TASK, ...part }, executor);
 }
 
 /**
@@ -66,7 +66,7 @@ export function effectivePart(asked: Partial<mesos.TaskInfo>, isInGroup: boolean
  * the files, users and networks that the task names. A task whose executor is of type DEFAULT counts as a member of a group.
  */
 export function findTaskRefusal(requested: mesos.TaskInfo): string | undefined {
-  const prepared = new TaskPreparation(FRAMEWORK.id.value, roleOf(requested)).prepare(requested);
+  const prepared = new TaskNormalizer(FRAMEWORK.id.value, roleOf(requested)).prepare(requested);
   if (isRejection(prepared)) return prepared.message;
   const { info } = prepared;
   const { executor } = info;
@@ -79,8 +79,8 @@ export function findTaskRefusal(requested: mesos.TaskInfo): string | undefined {
     remaining: offered,
   };
   return (
-    (group ? taskComplaint(site, prepared) : launchComplaint(site, prepared)) ??
-    findAgentRefusal({ executor, tasks: [info], group, launch_executor: true }, info) ??
+    (group ? validateLaunchedTask(site, prepared) : validateLaunch(site, prepared)) ??
+    findTaskRejection({ executor, tasks: [info], group, launch_executor: true }, info) ??
     findLaunchRefusal(effectiveTask(info, executor))
   );
 }
@@ -102,7 +102,7 @@ function findLaunchRefusal({ executor, task }: Pick<EffectiveTask, 'executor' | 
     const withProgram = { command: { ...command, ...COMMAND } };
     const spec = custom ? specOf(task, { ...custom, ...withProgram }) : specOf({ ...task, ...withProgram }, executor);
     checkVolumes(spec);
-    return findUnsupported(spec, ISOLATORS.filter(isUsual));
+    return findUnsupported(spec, ISOLATORS.filter(isLxcCompatible));
   } catch (error) {
     if (error instanceof MesoError) return error.message;
     throw error;
@@ -118,7 +118,7 @@ function fetchRulesFor(command: mesos.CommandInfo | undefined): FetchRules {
 }
 
 /** Excludes the user namespace isolator, with which an agent cannot run LXC containers. */
-function isUsual(name: IsolatorName): boolean {
+function isLxcCompatible(name: IsolatorName): boolean {
   return name !== 'namespaces/user';
 }
 

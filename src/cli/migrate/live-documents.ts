@@ -4,14 +4,14 @@ import { readBody, sendRequest } from '../../client/http-request.js';
 import { LeaderRoute } from '../../client/leader-route.js';
 import { errorOfResponse } from '../../client/response-error.js';
 import { type Address, formatAddress } from '../../net/address.js';
-import type { OldAgent } from './old-agents.js';
-import { type DocumentName, flagsIn, type OldDocuments, savingCommand } from './old-documents.js';
+import type { MesosAgentSummary } from './old-agents.js';
+import { type DocumentName, parseFlagsResponse, type MesosDocumentSource, saveDocumentsCommand } from './old-documents.js';
 
 const MAX_FLAGS_BYTES = 1024 ** 2;
 const AGENT_TIMEOUT_MS = 2_000;
 const HEADERS = { Accept: 'application/json' };
 
-export class LiveDocuments implements OldDocuments {
+export class HttpMesosDocuments implements MesosDocumentSource {
   readonly source: string;
   readonly #route: LeaderRoute;
   readonly #timeoutMs: number;
@@ -41,7 +41,7 @@ export class LiveDocuments implements OldDocuments {
       throw new MesoError(error.code, error.message, {
         cause: error,
         details: error.details,
-        suggestions: [savingCommand()],
+        suggestions: [saveDocumentsCommand()],
       });
     });
     if (response.status === 200) {
@@ -57,7 +57,7 @@ export class LiveDocuments implements OldDocuments {
     throw EXIT_STATUS_OF_ERROR[error.code] === EXIT_STATUS_OF_ERROR.NOT_ALLOWED
       ? new MesoError('NOT_ALLOWED', `${error.message}. mesoctl has no way to say who asks: save the documents`, {
           details: error.details,
-          suggestions: [savingCommand('-u USER ')],
+          suggestions: [saveDocumentsCommand('-u USER ')],
         })
       : error;
   }
@@ -66,7 +66,7 @@ export class LiveDocuments implements OldDocuments {
    * Fetches an agent's flags by address, because its hostname may not resolve on this machine. Redirects are not
    * followed.
    */
-  async flagsOf({ address }: OldAgent, signal: AbortSignal): ReturnType<OldDocuments['flagsOf']> {
+  async flagsOf({ address }: MesosAgentSummary, signal: AbortSignal): ReturnType<MesosDocumentSource['flagsOf']> {
     if (address === undefined) return undefined;
     try {
       const response = await sendRequest({
@@ -78,7 +78,7 @@ export class LiveDocuments implements OldDocuments {
         signal,
       });
       const body = await readBody(response, { maxBytes: MAX_FLAGS_BYTES, timeoutMs: AGENT_TIMEOUT_MS });
-      return response.status === 200 ? flagsIn(body.toString('utf8')) : undefined;
+      return response.status === 200 ? parseFlagsResponse(body.toString('utf8')) : undefined;
     } catch {
       return undefined;
     }

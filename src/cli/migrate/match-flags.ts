@@ -9,15 +9,15 @@ import { defaultTextOf, type Flag, type FlagTable, mesosNameOf } from '../../dae
 import { environmentVariables } from '../../daemon/config/flag-kinds.js';
 import {
   findMesosFlag,
-  isUsualValue,
+  isMesosDefaultValue,
   MESOS_AGENT_FLAGS,
   MESOS_MASTER_FLAGS,
-  USUAL_IN_MESOS,
+  MESOS_AUTH_DEFAULTS,
 } from '../../daemon/config/mesos-flags.js';
 import { CONTAINERIZERS } from '../../runtime/containerizer-names.js';
 import { AUTO_ISOLATION, DEFAULT_ISOLATION, type IsolatorName, parseIsolation } from '../../runtime/isolators/names.js';
 
-export interface MatchedFlag {
+export interface TranslatedMesosFlag {
   /** The flag name as `/flags` reports it. */
   readonly name: string;
   /** The value, redacted and shortened for display. */
@@ -32,7 +32,7 @@ export interface MatchedFlag {
 type OldFlags = Readonly<Record<string, string>>;
 
 /** Flags that are not translated, because they are specific to a machine or to the old cluster. */
-const OF_MACHINE = new Set([
+const PER_MACHINE_FLAGS = new Set([
   ...['advertise_ip', 'advertise_port', 'insecure', 'ip', 'join', 'master', 'name', 'peers', 'ready_file'],
   ...['raft_advertise_ip', 'raft_ip', 'raft_port'],
 ]);
@@ -50,10 +50,10 @@ const MODULES: Readonly<Record<string, string>> = {
   qos_controller: '--qos-controller load, with --qos-load5-threshold or --qos-load15-threshold',
   resource_estimator: '--resource-estimator fixed, with --oversubscribed-resources',
 };
-const OF_ZOOKEEPER =
+const ZOOKEEPER_REMARK =
   'for frameworks and tools that look for the leader there; ours writes once the old masters are gone';
 const MAX_SHOWN = 40;
-const OF_SECRETS = /passw|secret|token|credential|_key|apikey|"auths?"/i;
+const SECRET_PATTERN = /passw|secret|token|credential|_key|apikey|"auths?"/i;
 /** Environment variables that are safe to print. Any other may contain a secret. */
 const HARMLESS = /^(?:\w+_)?(?:HOME|IP|LANG|PATH|SHELL|TMPDIR|TZ)$/;
 const USER_OF_URL = /\/\/\S*@/;
@@ -62,12 +62,12 @@ const PROTOBUF_TEXT = /^\w+(?::\s|\s*\{)/;
 /** Matches the brackets that `/flags` puts around comma-separated numbers. */
 const LIST = /^\[ (.*) \]$/;
 /** Mesos isolators that enforce memory limits. */
-const OF_MEMORY = new Set(['cgroups', 'cgroups/all', 'cgroups/mem']);
+const MEMORY_ISOLATORS = new Set(['cgroups', 'cgroups/all', 'cgroups/mem']);
 /** Isolators that only measure usage, which `auto` supersedes. */
 const ACCOUNTING: readonly IsolatorName[] = ['posix/cpu', 'posix/mem'];
 
 /** Translates all flags that differ from the Mesos defaults. */
-export function matchFlags(table: FlagTable, flags: OldFlags): readonly MatchedFlag[] {
+export function translateMesosFlags(table: FlagTable, flags: OldFlags): readonly TranslatedMesosFlag[] {
   const rows = new Map(
     Object.values(table).flatMap((row) =>
       [row.spec.name, ...(row.spec.aliases ?? [])].map((name) => [mesosNameOf(name), row] as const),
@@ -75,15 +75,15 @@ export function matchFlags(table: FlagTable, flags: OldFlags): readonly MatchedF
   );
   return Object.keys(flags)
     .sort()
-    .filter((name) => !OF_MACHINE.has(name) && flags[name] !== '')
-    .flatMap((name) => matchFlag(rows.get(name), name, String(flags[name]).replace(LIST, '$1')) ?? []);
+    .filter((name) => !PER_MACHINE_FLAGS.has(name) && flags[name] !== '')
+    .flatMap((name) => translateFlag(rows.get(name), name, String(flags[name]).replace(LIST, '$1')) ?? []);
 }
 
 /** Translates one flag. Returns undefined if it needs no mention. */
-function matchFlag(row: Flag<unknown> | undefined, name: string, value: string): MatchedFlag | undefined {
-  const told = (remark: string, isLost = false): MatchedFlag => ({
+function translateFlag(row: Flag<unknown> | undefined, name: string, value: string): TranslatedMesosFlag | undefined {
+  const withRemark = (remark: string, isLost = false): TranslatedMesosFlag => ({
     name,
-    value: shown(value),
+    value: redactValue(value),
     words: [],
     remark,
     isLost,
@@ -92,39 +92,39 @@ function matchFlag(row: Flag<unknown> | undefined, name: string, value: string):
   if (row === undefined && name === 'zk_session_timeout') return undefined;
   if (row === undefined) {
     const known = findMesosFlag(MESOS_MASTER_FLAGS, name) ?? findMesosFlag(MESOS_AGENT_FLAGS, name);
-    if (known === undefined) return told('mesoctl does not know it', true);
-    return isUsualValue(known, value) ? undefined : told(known.reason, known.isUnsupported);
+    if (known === undefined) return withRemark('mesoctl does not know it', true);
+    return isMesosDefaultValue(known, value) ? undefined : withRemark(known.reason, known.isUnsupported);
   }
-  if (Object.hasOwn(USUAL_IN_MESOS, name) && USUAL_IN_MESOS[name] === value) return undefined;
+  if (Object.hasOwn(MESOS_AUTH_DEFAULTS, name) && MESOS_AUTH_DEFAULTS[name] === value) return undefined;
   if (name === 'isolation') return matchIsolation(value);
-  if (name === 'hostname') return told('--hostname: each machine its own; without it, its address');
-  if (MODULES[name] !== undefined && value !== 'none') return told(MODULES[name]);
+  if (name === 'hostname') return withRemark('--hostname: each machine its own; without it, its address');
+  if (MODULES[name] !== undefined && value !== 'none') return withRemark(MODULES[name]);
   if (holdsSecret(name, value))
-    return { ...told(`--${row.spec.name}: not shown, as it may hold a password`), value: '...' };
-  if (name === 'zk') return { ...told(OF_ZOOKEEPER), words: ['--zk', value] };
-  const own = name === 'containerizers' ? inOrder(value) : besideOf(name, value);
+    return { ...withRemark(`--${row.spec.name}: not shown, as it may hold a password`), value: '...' };
+  if (name === 'zk') return { ...withRemark(ZOOKEEPER_REMARK), words: ['--zk', value] };
+  const own = name === 'containerizers' ? inOrder(value) : siblingDirectory(name, value);
   if (own === undefined) return undefined;
   const parsed = row.spec.kind.parse(own);
   if (isRejection(parsed))
     return PROTOBUF_TEXT.test(own)
-      ? told(`--${row.spec.name}: as it was written there, which /flags does not show`)
-      : told(`--${row.spec.name}: ${parsed.message}`, true);
-  const usual = defaultTextOf(row, { isRoot: true, env: {} });
-  if (usual !== undefined && isDeepStrictEqual(row.spec.kind.parse(usual), parsed)) return undefined;
+      ? withRemark(`--${row.spec.name}: as it was written there, which /flags does not show`)
+      : withRemark(`--${row.spec.name}: ${parsed.message}`, true);
+  const standard = defaultTextOf(row, { isRoot: true, env: {} });
+  if (standard !== undefined && isDeepStrictEqual(row.spec.kind.parse(standard), parsed)) return undefined;
   const flag = `--${row.spec.name}`;
   const words = row.spec.kind.isBoolean === true ? [parsed === true ? flag : `--no-${row.spec.name}`] : [flag, own];
-  return { name, value: shown(value), words, remark: undefined, isLost: false };
+  return { name, value: redactValue(value), words, remark: undefined, isLost: false };
 }
 
 /**
  * Returns a sibling path for a directory that cannot be shared, or undefined to use mesoctl's default. Other values are
  * unchanged.
  */
-function besideOf(name: string, value: string): string | undefined {
-  const usual = Object.hasOwn(OWN_DIRECTORIES, name) ? OWN_DIRECTORIES[name] : undefined;
-  if (usual === undefined) return value;
+function siblingDirectory(name: string, value: string): string | undefined {
+  const standard = Object.hasOwn(OWN_DIRECTORIES, name) ? OWN_DIRECTORIES[name] : undefined;
+  if (standard === undefined) return value;
   const plain = value.replace(/(?<=.)\/+$/, '');
-  return usual.includes(plain) ? undefined : `${plain}-mesoctl`;
+  return standard.includes(plain) ? undefined : `${plain}-mesoctl`;
 }
 
 /**
@@ -138,19 +138,19 @@ function inOrder(value: string): string {
 }
 
 /** Translates `--isolation` into additions to the default isolators, and reports unsupported names. */
-function matchIsolation(value: string): MatchedFlag | undefined {
+function matchIsolation(value: string): TranslatedMesosFlag | undefined {
   const names = splitList(value);
   const lacking = names.filter((name) => isolatorsFor(name) === undefined);
   const more = new Set(names.flatMap((name) => isolatorsFor(name) ?? []));
   const remarks = [
     ...(lacking.length === 0 ? [] : [`not here: ${lacking.join(', ')}`]),
-    ...(names.some((name) => OF_MEMORY.has(name)) ? [] : ['here tasks are held to the memory that they asked for']),
+    ...(names.some((name) => MEMORY_ISOLATORS.has(name)) ? [] : ['here tasks are held to the memory that they asked for']),
   ];
   if (more.size === 0 && remarks.length === 0) return undefined;
   return {
     name: 'isolation',
-    value: shown(value),
-    words: isolationWords(more),
+    value: redactValue(value),
+    words: isolationArgs(more),
     remark: remarks.length === 0 ? undefined : remarks.join('; '),
     isLost: lacking.length > 0,
   };
@@ -167,15 +167,15 @@ function isolatorsFor(name: string): readonly IsolatorName[] | undefined {
 }
 
 /** Returns `--isolation` arguments that start with `auto`, so that `names` add to the machine's defaults. */
-export function isolationWords(names: Iterable<string>): readonly string[] {
+export function isolationArgs(names: Iterable<string>): readonly string[] {
   const more = new Set([...names].flatMap((name) => isolatorsFor(name) ?? []));
   return more.size === 0 ? [] : ['--isolation', [AUTO_ISOLATION, ...[...more].sort()].join()];
 }
 
 /** Without who has which password, short, on one line. */
-function shown(value: string): string {
+function redactValue(value: string): string {
   if (value.includes('{')) return '{...}';
-  if (OF_SECRETS.test(value) && !/^(?:file:\/\/)?\//.test(value)) return '...';
+  if (SECRET_PATTERN.test(value) && !/^(?:file:\/\/)?\//.test(value)) return '...';
   const plain = value.replace(USER_OF_URL, '//...@').replaceAll(/\s+/g, ' ');
   return plain.length > MAX_SHOWN ? `${plain.slice(0, MAX_SHOWN)}...` : plain;
 }
@@ -183,5 +183,5 @@ function shown(value: string): string {
 function holdsSecret(name: string, value: string): boolean {
   const variables = name === 'executor_environment_variables' ? environmentVariables.parse(value) : {};
   const isKnown = !isRejection(variables) && Object.keys(variables).every((variable) => HARMLESS.test(variable));
-  return !isKnown || OF_SECRETS.test(value) || USER_OF_URL.test(value);
+  return !isKnown || SECRET_PATTERN.test(value) || USER_OF_URL.test(value);
 }

@@ -1,22 +1,22 @@
 /** The JSON of `migrate check`: docs/schemas/migrate-check.json. Pure. */
 import { shellCommand } from '../../base/text/shell-word.js';
-import type { CountedUse, FrameworkReport } from './framework-uses.js';
-import type { MatchedFlag } from './match-flags.js';
+import type { CountedFeatureUse, FrameworkReport } from './framework-uses.js';
+import type { TranslatedMesosFlag } from './match-flags.js';
 import type { MigrationReport } from './migration-report.js';
 
 /** Whether mesoctl supports all workloads and flags of the Mesos cluster. */
-export function canMove({ agentFlags, frameworks, masterFlags, roles }: MigrationReport): boolean {
-  const isRefused = frameworks.some((one) => !canRun(one)) || roles.some(({ verdict }) => verdict === 'no');
+export function canMigrateCluster({ agentFlags, frameworks, masterFlags, roles }: MigrationReport): boolean {
+  const isRefused = frameworks.some((one) => !canMigrateFramework(one)) || roles.some(({ verdict }) => verdict === 'no');
   return !isRefused && ![...masterFlags, ...agentFlags].some(({ isLost }) => isLost);
 }
 
-export function canRun({ uses }: FrameworkReport): boolean {
+export function canMigrateFramework({ uses }: FrameworkReport): boolean {
   return uses.every(({ verdict }) => verdict !== 'no');
 }
 
 export function migrationRecord(report: MigrationReport): object {
   return {
-    works: canMove(report),
+    works: canMigrateCluster(report),
     source: report.source,
     version: report.version ?? null,
     cluster: report.cluster ?? null,
@@ -27,7 +27,7 @@ export function migrationRecord(report: MigrationReport): object {
     frameworks: report.frameworks.map((framework) => ({
       id: framework.id,
       name: framework.name,
-      works: canRun(framework),
+      works: canMigrateFramework(framework),
       connected: framework.isConnected,
       driver: framework.driver,
       roles: framework.roles,
@@ -54,7 +54,7 @@ export function migrationRecord(report: MigrationReport): object {
   };
 }
 
-function useRecord({ hint, tasks, verdict, what }: CountedUse): object {
+function useRecord({ hint, tasks, verdict, what }: CountedFeatureUse): object {
   return {
     what,
     works: verdict !== 'no',
@@ -64,7 +64,7 @@ function useRecord({ hint, tasks, verdict, what }: CountedUse): object {
   };
 }
 
-function flagRecord(daemon: 'master' | 'agent', { isLost, name, remark, value, words }: MatchedFlag): object {
+function flagRecord(daemon: 'master' | 'agent', { isLost, name, remark, value, words }: TranslatedMesosFlag): object {
   return {
     of: daemon,
     name,

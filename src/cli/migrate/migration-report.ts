@@ -6,14 +6,14 @@
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
 import { type Address, splitAddress } from '../../net/address.js';
-import { type FrameworkReport, FrameworkUses, text } from './framework-uses.js';
-import type { TakenLists } from './json-parts.js';
-import type { MatchedFlag } from './match-flags.js';
-import { OldAgents } from './old-agents.js';
-import { type OldDocuments, type ReadOptions, readDocument, readFlagsOfAgents } from './old-documents.js';
+import { type FrameworkReport, FrameworkFeatureCollector, text } from './framework-uses.js';
+import type { StreamedArrayHandlers } from './json-parts.js';
+import type { TranslatedMesosFlag } from './match-flags.js';
+import { MesosAgentCollector } from './old-agents.js';
+import { type MesosDocumentSource, type ReadOptions, readDocument, readFlagsOfAgents } from './old-documents.js';
 import { readQuotas, readWeights } from './old-settings.js';
-import { agentLines, masterLines, matchAgentFlags, matchMasterFlags, type StartLine } from './start-lines.js';
-import type { Use } from './task-uses.js';
+import { agentStartCommands, masterStartCommands, translateAgentFlags, translateMasterFlags, type DaemonStartCommand } from './start-lines.js';
+import type { FeatureUse } from './task-uses.js';
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -25,15 +25,15 @@ export interface MigrationReport {
   readonly tasks: number;
   readonly frameworks: readonly FrameworkReport[];
   /** Reservations and volumes of roles that currently have no framework. */
-  readonly roles: readonly Use[];
-  readonly masterFlags: readonly MatchedFlag[];
-  readonly agentFlags: readonly MatchedFlag[];
+  readonly roles: readonly FeatureUse[];
+  readonly masterFlags: readonly TranslatedMesosFlag[];
+  readonly agentFlags: readonly TranslatedMesosFlag[];
   /** Number of masters, estimated from the quorum. */
   readonly masters: number;
   readonly agents: number;
   /** Number of agents whose flags could be read. */
   readonly agentsRead: number;
-  readonly lines: readonly StartLine[];
+  readonly lines: readonly DaemonStartCommand[];
   /** Commands that recreate the quotas once the masters are running. */
   readonly quotas: readonly (readonly string[])[];
 }
@@ -47,7 +47,7 @@ export interface Progress {
  * not a Mesos master.
  */
 export async function reportMigration(
-  documents: OldDocuments,
+  documents: MesosDocumentSource,
   { progress, signal }: { readonly progress: Progress; readonly signal: AbortSignal },
 ): Promise<MigrationReport> {
   const { source } = documents;
@@ -55,17 +55,17 @@ export async function reportMigration(
     signal,
     onBytes: (size) => progress.update(`Reading /${name} of ${source}: ${Math.floor(size / 1024 ** 2)} MB`),
   });
-  const said = await readDocument(documents, 'flags', {}, reading('flags'));
+  const flagsDocument = await readDocument(documents, 'flags', {}, reading('flags'));
   const { seen, state, ...inState } = await readState(documents, reading('state'));
-  const flags = objectIn(said, 'flags') ?? objectIn(state, 'flags') ?? {};
+  const flags = objectIn(flagsDocument, 'flags') ?? objectIn(state, 'flags') ?? {};
   refuseOthers(source, state, flags);
   const agents = (await readAgents(documents, reading('slaves'))) ?? inState.agents;
   const found = await readFlagsOfAgents(documents, agents.all, (count) =>
     progress.update(`Asking ${agents.all.length} agents for their flags: ${count} have answered`),
   );
-  const agentFlags = matchAgentFlags(found);
+  const agentFlags = translateAgentFlags(found);
   const frameworks = listIn(state, 'frameworks').map((one) => seen.reportOf(one, (role) => agents.usesOfRole(role)));
-  const masterFlags = matchMasterFlags(flags);
+  const masterFlags = translateMasterFlags(flags);
   const masters = mastersOf(documents, state, flags);
   const weights = await readWeights(documents, reading('weights'));
   return {
@@ -83,17 +83,17 @@ export async function reportMigration(
     agents: agents.all.length,
     agentsRead: found.size,
     lines: [
-      ...masterLines({ addresses: masters, flags: masterFlags, weights }),
-      ...agentLines({ agents: agents.all, flags: agentFlags, masters, ...seen.needs }),
+      ...masterStartCommands({ addresses: masters, flags: masterFlags, weights }),
+      ...agentStartCommands({ agents: agents.all, flags: agentFlags, masters, ...seen.needs }),
     ],
     quotas: await readQuotas(documents, reading('quota')),
   };
 }
 
-async function readState(documents: OldDocuments, options: ReadOptions) {
-  const seen = new FrameworkUses();
-  const agents = new OldAgents();
-  const lists: TakenLists = {
+async function readState(documents: MesosDocumentSource, options: ReadOptions) {
+  const seen = new FrameworkFeatureCollector();
+  const agents = new MesosAgentCollector();
+  const lists: StreamedArrayHandlers = {
     slaves: (slave) => agents.add(slave),
     'frameworks.tasks': (task) => seen.addTask(task),
     'frameworks.executors': (executor) => seen.addExecutor(executor),
@@ -107,8 +107,8 @@ async function readState(documents: OldDocuments, options: ReadOptions) {
 }
 
 /** Reads `/slaves`, which has more detail than `/state`. Returns undefined if it is unavailable. */
-async function readAgents(documents: OldDocuments, options: ReadOptions): Promise<OldAgents | undefined> {
-  const agents = new OldAgents();
+async function readAgents(documents: MesosDocumentSource, options: ReadOptions): Promise<MesosAgentCollector | undefined> {
+  const agents = new MesosAgentCollector();
   const slaves = await readDocument(documents, 'slaves', { slaves: (slave) => agents.add(slave) }, options);
   return slaves === undefined ? undefined : agents;
 }
@@ -132,14 +132,14 @@ function refuseOthers(source: string, state: Json | undefined, flags: Json): voi
 }
 
 /** Returns the masters that the user listed if the list is complete, and otherwise only the leader. */
-function mastersOf({ masters }: OldDocuments, state: Json | undefined, flags: Json): readonly Address[] {
+function mastersOf({ masters }: MesosDocumentSource, state: Json | undefined, flags: Json): readonly Address[] {
   if (masters.length > 1 && masters.length >= countMasters(flags)) return masters;
   const leader = splitAddress((textIn(state, 'leader') ?? textIn(state, 'pid') ?? '').replace(/^.*@/, ''));
   return [leader ?? masters[0] ?? { host: '127.0.0.1', port: 5050 }];
 }
 
 /** Deduplicates the agents' flags and sorts them by name. */
-function distinct(flags: readonly MatchedFlag[]): readonly MatchedFlag[] {
+function distinct(flags: readonly TranslatedMesosFlag[]): readonly TranslatedMesosFlag[] {
   const byText = new Map(flags.map((flag) => [`${flag.name}=${flag.value}`, flag]));
   return [...byText].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, flag]) => flag);
 }

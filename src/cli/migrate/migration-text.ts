@@ -2,14 +2,14 @@
 import { formatCount, formatCounted } from '../../base/text/format.js';
 import { shellCommand } from '../../base/text/shell-word.js';
 import type { Severity } from '../../views/facts/rows.js';
-import { padEndTo, sanitize, widthOf } from '../../views/text/width.js';
+import { padEndTo, sanitize, displayWidth } from '../../views/text/width.js';
 import { colorText } from '../severity-color.js';
-import { frameworkBlocks, indented, type Look, linesOfUses, someOf } from './framework-text.js';
-import type { MatchedFlag } from './match-flags.js';
-import { canMove, canRun } from './migration-record.js';
+import { frameworkBlocks, wrapWithPrefix, type ReportStyle, formatFeatureUses, truncatedNameList } from './framework-text.js';
+import type { TranslatedMesosFlag } from './match-flags.js';
+import { canMigrateCluster, canMigrateFramework } from './migration-record.js';
 import type { MigrationReport } from './migration-report.js';
-import type { StartLine } from './start-lines.js';
-import type { Verdict } from './task-uses.js';
+import type { DaemonStartCommand } from './start-lines.js';
+import type { SupportLevel } from './task-uses.js';
 
 /** Wrap width for prose. Commands and names are never truncated. */
 const MAX_WIDTH = 100;
@@ -19,7 +19,7 @@ const MAX_FLAG_WIDTH = 38;
 const MAX_GROUPS = 12;
 const UNSEEN =
   'Mesos does not show which files tasks fetch, their variables and secrets, and their checks. What is not here fails a task, and its status names the field (docs/task-fields.md).';
-const COLOR_OF: Readonly<Record<Verdict, Severity>> = {
+const COLOR_OF: Readonly<Record<SupportLevel, Severity>> = {
   no: 'bad',
   otherwise: 'waiting',
   ignored: 'waiting',
@@ -31,29 +31,29 @@ export function migrationText(
   report: MigrationReport,
   { color, columns = MAX_WIDTH }: { readonly color: boolean; readonly columns?: number | undefined },
 ): string {
-  const look: Look = {
+  const style: ReportStyle = {
     width: Math.max(MIN_WIDTH, Math.min(MAX_WIDTH, columns)),
     paint: (text, verdict) => colorText(text, COLOR_OF[verdict], color),
   };
   const lines = [
-    look.paint(answer(report), canMove(report) ? 'works' : 'no'),
-    ...obstacles(report, look),
+    style.paint(headline(report), canMigrateCluster(report) ? 'works' : 'no'),
+    ...blockerLines(report, style),
     '',
     `${identity(report)}.`,
-    ...frameworkBlocks(report.frameworks, look),
-    ...(report.roles.length === 0 ? [] : ['', 'Roles without a framework', ...linesOfUses(report.roles, look)]),
-    ...(report.tasks === 0 ? [] : ['', ...indented('', UNSEEN, look)]),
-    ...flagLines('FLAGS OF MASTERS, AND WHAT THEY ARE HERE', report.masterFlags, look),
-    ...flagLines(`FLAGS OF AGENTS, AND WHAT THEY ARE HERE${readShare(report)}`, report.agentFlags, look),
+    ...frameworkBlocks(report.frameworks, style),
+    ...(report.roles.length === 0 ? [] : ['', 'Roles without a framework', ...formatFeatureUses(report.roles, style)]),
+    ...(report.tasks === 0 ? [] : ['', ...wrapWithPrefix('', UNSEEN, style)]),
+    ...flagLines('FLAGS OF MASTERS, AND WHAT THEY ARE HERE', report.masterFlags, style),
+    ...flagLines(`FLAGS OF AGENTS, AND WHAT THEY ARE HERE${readShare(report)}`, report.agentFlags, style),
     ...startLines(report),
   ];
   return `${lines.map((line) => line.trimEnd()).join('\n')}\n`;
 }
 
-function answer(report: MigrationReport): string {
-  const refused = report.frameworks.filter((framework) => !canRun(framework)).length;
+function headline(report: MigrationReport): string {
+  const refused = report.frameworks.filter((framework) => !canMigrateFramework(framework)).length;
   const count = report.frameworks.length;
-  if (canMove(report))
+  if (canMigrateCluster(report))
     return count === 0
       ? 'Yes: nothing runs there that could not run here.'
       : `Yes: all that runs there can run here (${formatCounted(count, 'framework')}).`;
@@ -62,14 +62,14 @@ function answer(report: MigrationReport): string {
 }
 
 /** Lists each blocker once, with the frameworks or flags that it affects. */
-function obstacles({ agentFlags, frameworks, masterFlags, roles }: MigrationReport, look: Look): readonly string[] {
+function blockerLines({ agentFlags, frameworks, masterFlags, roles }: MigrationReport, style: ReportStyle): readonly string[] {
   const who = new Map<string, Set<string>>();
   const add = (what: string, name: string) => who.set(what, (who.get(what) ?? new Set()).add(name));
   for (const { name, uses } of frameworks)
     for (const use of uses) if (use.verdict === 'no') add(`${use.what}: ${use.hint}`, name);
   for (const use of roles) if (use.verdict === 'no') add(`${use.what}: ${use.hint}`, 'no framework');
   for (const { isLost, name, remark } of [...masterFlags, ...agentFlags]) if (isLost) add(remark ?? name, `--${name}`);
-  return [...who].flatMap(([what, names]) => indented('  - ', `${what} (${someOf([...names])})`, look));
+  return [...who].flatMap(([what, names]) => wrapWithPrefix('  - ', `${what} (${truncatedNameList([...names])})`, style));
 }
 
 function identity({ agents, cluster, source, tasks, version }: MigrationReport): string {
@@ -78,17 +78,17 @@ function identity({ agents, cluster, source, tasks, version }: MigrationReport):
   return `${version === undefined ? 'Mesos' : `Mesos ${sanitize(version)}`} at ${source}${name}: ${size}`;
 }
 
-function flagLines(head: string, flags: readonly MatchedFlag[], look: Look): readonly string[] {
+function flagLines(head: string, flags: readonly TranslatedMesosFlag[], style: ReportStyle): readonly string[] {
   if (flags.length === 0) return [];
   const names = flags.map(({ name, value }) => sanitize(`  --${name}=${value}`));
-  const width = Math.min(MAX_FLAG_WIDTH, Math.max(...names.map(widthOf)) + 2);
+  const width = Math.min(MAX_FLAG_WIDTH, Math.max(...names.map(displayWidth)) + 2);
   const rows = flags.flatMap(({ remark, words }, at) => {
     const name = names[at] ?? '';
     const here = [words.length === 0 ? undefined : shellCommand(words), remark].filter((one) => one !== undefined);
-    const isWide = widthOf(name) > width - 2;
+    const isWide = displayWidth(name) > width - 2;
     return [
       ...(isWide ? [name] : []),
-      ...indented(isWide ? ' '.repeat(width) : padEndTo(name, width), here.join('; '), look),
+      ...wrapWithPrefix(isWide ? ' '.repeat(width) : padEndTo(name, width), here.join('; '), style),
     ];
   });
   return ['', head, ...rows];
@@ -119,7 +119,7 @@ function startLines({ agents, agentsRead, lines, masters, quotas }: MigrationRep
   ];
 }
 
-function startLine({ command, daemon, isComplete, machines }: StartLine): readonly string[] {
-  const on = daemon === 'master' ? machines.join() : `${formatCounted(machines.length, 'agent')}: ${someOf(machines)}`;
+function startLine({ command, daemon, isComplete, machines }: DaemonStartCommand): readonly string[] {
+  const on = daemon === 'master' ? machines.join() : `${formatCounted(machines.length, 'agent')}: ${truncatedNameList(machines)}`;
   return [`  # On ${sanitize(on)}${isComplete ? '' : ' (flags could not be read)'}`, `  ${command}`];
 }

@@ -2,12 +2,12 @@
 import { splitAddress } from '../../net/address.js';
 import * as mesos from '../../wire/gen/mesos.js';
 import { text } from './framework-uses.js';
-import { judgeTask } from './judge-task.js';
-import { read, type Use } from './task-uses.js';
+import { checkTaskSupport } from './judge-task.js';
+import { read, type FeatureUse } from './task-uses.js';
 
 type Json = Readonly<Record<string, unknown>>;
 
-export interface OldAgent {
+export interface MesosAgentSummary {
   readonly id: string;
   readonly hostname: string;
   /** Undefined if the master reports no address. */
@@ -19,9 +19,9 @@ export interface OldAgent {
   readonly likeness: string;
 }
 
-export class OldAgents {
-  readonly all: OldAgent[] = [];
-  readonly #ofRoles = new Map<string, Map<string, Use>>();
+export class MesosAgentCollector {
+  readonly all: MesosAgentSummary[] = [];
+  readonly #ofRoles = new Map<string, Map<string, FeatureUse>>();
 
   /** Records one element of `slaves`. */
   add(slave: Json): void {
@@ -44,40 +44,40 @@ export class OldAgents {
   }
 
   /** Returns the kinds of reservations and volumes that a role has. */
-  usesOfRole(role: string): readonly Use[] {
+  usesOfRole(role: string): readonly FeatureUse[] {
     return [...(this.#ofRoles.get(role)?.values() ?? [])].map((use) => ({ ...use, what: `${use.what} of ${role}` }));
   }
 
-  #usesOf(role: string): Map<string, Use> {
-    const uses = this.#ofRoles.get(role) ?? new Map<string, Use>();
+  #usesOf(role: string): Map<string, FeatureUse> {
+    const uses = this.#ofRoles.get(role) ?? new Map<string, FeatureUse>();
     this.#ofRoles.set(role, uses);
     return uses;
   }
 }
 
-const STATIC: Use = {
+const STATIC: FeatureUse = {
   what: 'static reservations',
   verdict: 'otherwise',
   hint: '--resources of the agents, or the call RESERVE_RESOURCES',
   needs: [],
 };
-const DYNAMIC: Use = {
+const DYNAMIC: FeatureUse = {
   ...STATIC,
   what: 'dynamic reservations',
   hint: 'reserved anew, by the framework or the call RESERVE_RESOURCES',
 };
-const VOLUME: Use = {
+const VOLUME: FeatureUse = {
   what: 'persistent volumes',
   verdict: 'otherwise',
   hint: 'they are made anew and empty: copy what is in them',
   needs: [],
 };
 
-function usesOfReservation(written: unknown): readonly Use[] {
+function usesOfReservation(written: unknown): readonly FeatureUse[] {
   const resource = read(mesos.Resource, written);
   if (resource === undefined) return [];
   const { allocation_info: _, reservation, reservations = [], ...asked } = resource;
-  const { refused } = judgeTask({ resources: [asked] });
+  const { refused } = checkTaskSupport({ resources: [asked] });
   const isDynamic = reservation !== undefined || reservations.some(({ type }) => type === 'DYNAMIC');
   return [
     isDynamic ? DYNAMIC : STATIC,

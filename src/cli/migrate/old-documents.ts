@@ -2,17 +2,17 @@
 import { setMaxListeners } from 'node:events';
 import { MesoError, messageOf } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
-import { Slots } from '../../base/system/slots.js';
+import { Semaphore } from '../../base/system/slots.js';
 import type { Address } from '../../net/address.js';
 import { parseJsonText } from '../../wire/json.js';
-import { JsonParts, type TakenLists } from './json-parts.js';
-import type { OldAgent } from './old-agents.js';
+import { StreamingJsonParser, type StreamedArrayHandlers } from './json-parts.js';
+import type { MesosAgentSummary } from './old-agents.js';
 
 export type DocumentName = 'flags' | 'quota' | 'slaves' | 'state' | 'weights';
 
 type Json = Readonly<Record<string, unknown>>;
 
-export interface OldDocuments {
+export interface MesosDocumentSource {
   /** Display name of the source. */
   readonly source: string;
   /** The masters that the user listed. Empty for saved files. */
@@ -20,22 +20,22 @@ export interface OldDocuments {
   /** Opens a document, or resolves to undefined if it does not exist. Rejects if the source is unreachable. */
   open(name: DocumentName, signal: AbortSignal): Promise<AsyncIterable<Buffer> | undefined>;
   /** Returns an agent's flags, or undefined if they are unavailable. */
-  flagsOf(agent: OldAgent, signal: AbortSignal): Promise<Json | undefined>;
+  flagsOf(agent: MesosAgentSummary, signal: AbortSignal): Promise<Json | undefined>;
 }
 
 /** Document size limit. For comparison, the state of 100,000 tasks is 200 MB. */
 const MAX_BYTES = 2 * 1024 ** 3;
 /** Concurrency limit and total timeout for reading the agents' flags. */
-const MAX_ASKED = 16;
+const MAX_CONCURRENT_REQUESTS = 16;
 const AGENTS_TIMEOUT_MS = 20_000;
 
 /** Returns a shell command that saves the documents with curl, for masters that mesoctl cannot query. */
-export function savingCommand(curlFlags = ''): string {
+export function saveDocumentsCommand(curlFlags = ''): string {
   return `mkdir old && cd old && curl ${curlFlags}-fO 'http://MASTER:5050/{flags,state,slaves}' && mesoctl migrate check .`;
 }
 
 /** Parses a `/flags` response. Returns undefined if `text` is not one. */
-export function flagsIn(text: string): Json | undefined {
+export function parseFlagsResponse(text: string): Json | undefined {
   const document = parseJsonText(text);
   const flags = isRejection(document) ? undefined : (document as Json | null)?.flags;
   return typeof flags === 'object' && flags !== null ? (flags as Json) : undefined;
@@ -52,14 +52,14 @@ export interface ReadOptions {
  * exist. Rejects with PROTOCOL for invalid JSON.
  */
 export async function readDocument(
-  documents: OldDocuments,
+  documents: MesosDocumentSource,
   name: DocumentName,
-  lists: TakenLists,
+  lists: StreamedArrayHandlers,
   { onBytes, signal }: ReadOptions,
 ): Promise<Json | undefined> {
   const body = await documents.open(name, signal);
   if (body === undefined) return undefined;
-  const parts = new JsonParts(lists);
+  const parts = new StreamingJsonParser(lists);
   const wrong = (why: string) =>
     new MesoError('PROTOCOL', `${documents.source}: /${name} is not what a Mesos master says: ${why}`);
   let size = 0;
@@ -84,15 +84,15 @@ export async function readDocument(
 
 /** Reads the agents' flags with limited concurrency and a total timeout. Agents that do not respond are omitted. */
 export async function readFlagsOfAgents(
-  documents: OldDocuments,
-  agents: readonly OldAgent[],
+  documents: MesosDocumentSource,
+  agents: readonly MesosAgentSummary[],
   onAnswers: (count: number) => void,
-): Promise<ReadonlyMap<OldAgent, Json>> {
+): Promise<ReadonlyMap<MesosAgentSummary, Json>> {
   const late = AbortSignal.timeout(AGENTS_TIMEOUT_MS);
   setMaxListeners(0, late);
-  const slots = new Slots(MAX_ASKED);
-  const answers = new Map<OldAgent, Json>();
-  const ask = async (agent: OldAgent) => {
+  const slots = new Semaphore(MAX_CONCURRENT_REQUESTS);
+  const answers = new Map<MesosAgentSummary, Json>();
+  const ask = async (agent: MesosAgentSummary) => {
     const release = await slots.take(late);
     try {
       const flags = await documents.flagsOf(agent, late);

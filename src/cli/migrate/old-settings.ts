@@ -1,10 +1,10 @@
 /** Converts the role weights and quotas of a Mesos cluster to mesoctl syntax. Older masters lack these endpoints. */
 import * as quota from '../../wire/gen/quota.js';
-import { type OldDocuments, type ReadOptions, readDocument } from './old-documents.js';
+import { type MesosDocumentSource, type ReadOptions, readDocument } from './old-documents.js';
 import { read } from './task-uses.js';
 
 /** Returns a `--weights` value such as `role=2,other=0.5`, which is empty if all weights are 1. */
-export async function readWeights(documents: OldDocuments, options: ReadOptions): Promise<string> {
+export async function readWeights(documents: MesosDocumentSource, options: ReadOptions): Promise<string> {
   const weights = await readOptional(documents, 'weights', options);
   return (Array.isArray(weights) ? weights : [])
     .filter(({ role, weight }) => typeof role === 'string' && typeof weight === 'number' && weight !== 1)
@@ -14,16 +14,16 @@ export async function readWeights(documents: OldDocuments, options: ReadOptions)
 
 /** Returns the argv of a `quota set` command for each role with a quota. */
 export async function readQuotas(
-  documents: OldDocuments,
+  documents: MesosDocumentSource,
   options: ReadOptions,
 ): Promise<readonly (readonly string[])[]> {
   const { configs = [], infos = [] } = read(quota.QuotaStatus, await readOptional(documents, 'quota', options)) ?? {};
-  const told = new Set(configs.map(({ role }) => role));
+  const configured = new Set(configs.map(({ role }) => role));
   return [
     ...configs.map(({ guarantees, limits, role }) => [role, amounts(guarantees), amounts(limits)] as const),
     // Before Mesos 1.9, quotas had only guarantees.
     ...infos
-      .filter(({ role }) => role !== undefined && !told.has(role))
+      .filter(({ role }) => role !== undefined && !configured.has(role))
       .map(({ guarantee = [], role }) => {
         const pairs = guarantee.map(({ name, scalar }) => [name, { value: scalar?.value ?? 0 }] as const);
         return [role ?? '*', amounts(Object.fromEntries(pairs)), ''] as const;
@@ -42,7 +42,7 @@ function amounts(values: Readonly<Record<string, { readonly value: number }>> = 
 }
 
 async function readOptional(
-  documents: OldDocuments,
+  documents: MesosDocumentSource,
   name: 'quota' | 'weights',
   options: ReadOptions,
 ): Promise<unknown> {

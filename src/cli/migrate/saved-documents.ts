@@ -5,14 +5,14 @@ import { TextDecoder } from 'node:util';
 import { MesoError } from '../../base/error.js';
 import { readTextFileSync } from '../../base/system/read-text.js';
 import type { Address } from '../../net/address.js';
-import type { OldAgent } from './old-agents.js';
-import { type DocumentName, flagsIn, type OldDocuments, savingCommand } from './old-documents.js';
+import type { MesosAgentSummary } from './old-agents.js';
+import { type DocumentName, parseFlagsResponse, type MesosDocumentSource, saveDocumentsCommand } from './old-documents.js';
 
 /**
  * Documents in files named as by `curl -O`, optionally with `.json`. Agent flags are in `agents/`, named by hostname or
  * address.
  */
-export class SavedDocuments implements OldDocuments {
+export class SavedDocuments implements MesosDocumentSource {
   readonly masters: readonly Address[] = [];
   readonly #isFile: boolean;
 
@@ -25,14 +25,14 @@ export class SavedDocuments implements OldDocuments {
     const path = this.#find(name);
     if (path === undefined && name === 'state')
       return Promise.reject(
-        new MesoError('NOT_FOUND', `${this.source} has no file "state"`, { suggestions: [savingCommand()] }),
+        new MesoError('NOT_FOUND', `${this.source} has no file "state"`, { suggestions: [saveDocumentsCommand()] }),
       );
     return Promise.resolve(path === undefined ? undefined : utf8Of(createReadStream(path)));
   }
 
-  flagsOf({ address, hostname }: OldAgent): ReturnType<OldDocuments['flagsOf']> {
+  flagsOf({ address, hostname }: MesosAgentSummary): ReturnType<MesosDocumentSource['flagsOf']> {
     const path = this.#find(`agents/${hostname}`) ?? (address && this.#find(`agents/${address.host}`));
-    return Promise.resolve(path === undefined ? undefined : flagsIn(readTextFileSync(path)));
+    return Promise.resolve(path === undefined ? undefined : parseFlagsResponse(readTextFileSync(path)));
   }
 
   #find(name: string): string | undefined {

@@ -6,15 +6,15 @@ import { hasGpus } from '../../runtime/support.js';
 import * as mesos from '../../wire/gen/mesos.js';
 import { decodeJsonValue } from '../../wire/json.js';
 import type { MessageType } from '../../wire/schema.js';
-import { effectivePart, findTaskRefusal, type Judgement, judgeTask } from './judge-task.js';
-import { isolationWords } from './match-flags.js';
+import { effectivePart, findTaskRefusal, type TaskSupportResult, checkTaskSupport } from './judge-task.js';
+import { isolationArgs } from './match-flags.js';
 
-export type Verdict = 'works' | 'ignored' | 'otherwise' | 'no';
+export type SupportLevel = 'works' | 'ignored' | 'otherwise' | 'no';
 
-export interface Use {
+export interface FeatureUse {
   /** Display name of the feature, such as "volumes of the machine". */
   readonly what: string;
-  readonly verdict: Verdict;
+  readonly verdict: SupportLevel;
   /** The required migration step, or why the feature is unsupported. */
   readonly hint: string | undefined;
   /** Non-default agent features that it requires: isolator names and `docker`. */
@@ -22,46 +22,46 @@ export interface Use {
 }
 
 /** An item of `tasks` in `/state`. */
-export type OldTask = Readonly<Record<string, unknown>>;
+export type MesosStateTask = Readonly<Record<string, unknown>>;
 
 /** Cache size limit. Tasks of one application use the same features, so they are analyzed once. */
-const MAX_KNOWN = 10_000;
+const MAX_CACHE_ENTRIES = 10_000;
 const ENGINE = 'agents with a Docker engine and --containerizers mesos,docker';
 const OF_CAPABILITIES = /capabilit/;
 
-export class TaskUses {
-  readonly #known = new Map<string, readonly Use[]>();
+export class TaskFeatureAnalyzer {
+  readonly #cache = new Map<string, readonly FeatureUse[]>();
 
   /** Lists each use once. */
-  of(task: OldTask): readonly Use[] {
+  of(task: MesosStateTask): readonly FeatureUse[] {
     return [...this.#applied(task), ...ignoredUses(task)];
   }
 
-  #applied(task: OldTask): readonly Use[] {
+  #applied(task: MesosStateTask): readonly FeatureUse[] {
     const { container, health_check: healthCheck, limits, resources } = task;
     const usesGpus = Number((resources as { gpus?: unknown } | undefined)?.gpus ?? 0) > 0;
     const key = JSON.stringify([
-      likenessOf(container),
+      containerCacheKey(container),
       healthCheck,
       Object.keys(limits ?? {}),
       usesGpus,
       hasExecutor(task),
     ]);
-    const known = this.#known.get(key);
+    const known = this.#cache.get(key);
     if (known !== undefined) return known;
     const all = [
       ...usesOfContainer(container, hasExecutor(task)),
       ...usesOfHealthCheck(healthCheck),
-      ...(usesGpus ? [use('GPUs', judgeTask({ resources: [scalar('gpus')] }))] : []),
+      ...(usesGpus ? [use('GPUs', checkTaskSupport({ resources: [scalar('gpus')] }))] : []),
       ...usesOfLimits(limits),
     ];
-    const uses = [...new Map(all.map((one) => [keyOf(one), one])).values()];
-    if (this.#known.size < MAX_KNOWN) this.#known.set(key, uses);
+    const uses = [...new Map(all.map((one) => [featureKey(one), one])).values()];
+    if (this.#cache.size < MAX_CACHE_ENTRIES) this.#cache.set(key, uses);
     return uses;
   }
 }
 
-export function keyOf({ hint, verdict, what }: Use): string {
+export function featureKey({ hint, verdict, what }: FeatureUse): string {
   return JSON.stringify([what, verdict, hint]);
 }
 
@@ -69,12 +69,12 @@ export function keyOf({ hint, verdict, what }: Use): string {
  * A task with an executor is checked as a member of a group. The report omits the features of a framework that has only
  * custom executors.
  */
-function hasExecutor({ executor_id: id }: OldTask): boolean {
+function hasExecutor({ executor_id: id }: MesosStateTask): boolean {
   return id !== undefined && id !== '';
 }
 
-/** These are not cached, because they depend on values that `likenessOf` omits. */
-function ignoredUses(task: OldTask): readonly Use[] {
+/** These are not cached, because they depend on values that `containerCacheKey` omits. */
+function ignoredUses(task: MesosStateTask): readonly FeatureUse[] {
   const container = read(mesos.ContainerInfo, task.container);
   const check = read(mesos.HealthCheck, task.health_check);
   if (container === undefined && check === undefined) return [];
@@ -88,7 +88,7 @@ function ignoredUses(task: OldTask): readonly Use[] {
  * Returns why the task as a whole would be refused, or undefined. `/state` has no commands and no persistent volumes of tasks, so those are not
  * checked. `executor` is undefined for a command task.
  */
-export function findRefusedUse(task: OldTask, executor: mesos.ExecutorInfo | undefined): Use | undefined {
+export function findRefusedUse(task: MesosStateTask, executor: mesos.ExecutorInfo | undefined): FeatureUse | undefined {
   const { container, health_check: healthCheck, limits, resources } = task;
   const amounts = resourcesOf(resources);
   // Most tasks have nothing that could be refused.
@@ -123,7 +123,7 @@ function resourcesOf(written: unknown): mesos.Resource[] {
 /**
  * Returns a cache key for a container, omitting per-task values that do not affect support: paths, ports and labels.
  */
-function likenessOf(container: unknown): unknown {
+function containerCacheKey(container: unknown): unknown {
   if (typeof container !== 'object' || container === null) return container;
   const { docker, network_infos: networks, volumes, ...more } = container as Readonly<Record<string, unknown>>;
   const { parameters, port_mappings: ports, ...engine } = (docker ?? {}) as Readonly<Record<string, unknown>>;
@@ -144,21 +144,21 @@ function objectsIn(list: unknown): readonly Readonly<Record<string, unknown>>[] 
   return Array.isArray(list) ? list : [];
 }
 
-export function use(what: string, { isolators, needsEngine, refused }: Judgement, hint?: string): Use {
+export function use(what: string, { isolators, needsEngine, refused }: TaskSupportResult, hint?: string): FeatureUse {
   if (refused !== undefined) return { what, verdict: 'no', hint: refused, needs: [] };
   if (needsEngine) {
     return { what, verdict: 'otherwise', hint: hint === undefined ? ENGINE : `${ENGINE}; ${hint}`, needs: ['docker'] };
   }
-  const isolation = isolators.length === 0 ? undefined : `agents with ${isolationWords(isolators).join(' ')}`;
+  const isolation = isolators.length === 0 ? undefined : `agents with ${isolationArgs(isolators).join(' ')}`;
   const all = [isolation, hint].filter((one) => one !== undefined).join('; ');
   return isolation === undefined && hint === undefined
     ? { what, verdict: 'works', hint, needs: [] }
     : { what, verdict: 'otherwise', hint: all, needs: isolators };
 }
 
-const UNKNOWN_CONTAINER: Use = { what: 'containers', verdict: 'no', hint: 'of a kind that is not known', needs: [] };
+const UNKNOWN_CONTAINER: FeatureUse = { what: 'containers', verdict: 'no', hint: 'of a kind that is not known', needs: [] };
 
-function usesOfContainer(written: unknown, isInGroup: boolean): readonly Use[] {
+function usesOfContainer(written: unknown, isInGroup: boolean): readonly FeatureUse[] {
   const { container } = effectivePart({ container: read(mesos.ContainerInfo, written) }, isInGroup).task;
   if (written === undefined || written === null) return [];
   if (container === undefined) return [UNKNOWN_CONTAINER];
@@ -173,46 +173,46 @@ function usesOfContainer(written: unknown, isInGroup: boolean): readonly Use[] {
   } = container;
   // Docker containers are validated with all these fields together.
   const base = type === 'DOCKER' ? { type, docker, network_infos: networks, hostname: more.hostname } : { type };
-  const judge = (part: Partial<mesos.ContainerInfo>) => judgeTask({ container: { ...base, ...part } });
+  const checkPart = (part: Partial<mesos.ContainerInfo>) => checkTaskSupport({ container: { ...base, ...part } });
   const named = networks.filter(({ name }) => name !== undefined && name !== '');
   return [
-    ...(type === 'DOCKER' ? [use('containers of a Docker engine', judge({ docker }))] : []),
-    ...(own?.image === undefined ? [] : [use(nameOfImage(own.image), judge({ mesos: own }))]),
-    ...volumes.map((volume) => withoutEngine(use(nameOfVolume(volume), judge({ volumes: [volume] })))),
-    ...named.map((network) => useOfNetwork(network, judge({ network_infos: [network] }))),
+    ...(type === 'DOCKER' ? [use('containers of a Docker engine', checkPart({ docker }))] : []),
+    ...(own?.image === undefined ? [] : [use(nameOfImage(own.image), checkPart({ mesos: own }))]),
+    ...volumes.map((volume) => withoutEngine(use(nameOfVolume(volume), checkPart({ volumes: [volume] })))),
+    ...named.map((network) => useOfNetwork(network, checkPart({ network_infos: [network] }))),
     ...(named.length < networks.length && type !== 'DOCKER'
-      ? [use('the network of the machine', judge({ network_infos: networks.filter((one) => !named.includes(one)) }))]
+      ? [use('the network of the machine', checkPart({ network_infos: networks.filter((one) => !named.includes(one)) }))]
       : []),
     ...Object.entries(linux).map(([field, value]) =>
-      withoutEngine(use(nameOfField(field), judge({ linux_info: { ipc_mode: linux.ipc_mode, [field]: value } }))),
+      withoutEngine(use(nameOfField(field), checkPart({ linux_info: { ipc_mode: linux.ipc_mode, [field]: value } }))),
     ),
     ...Object.entries(more)
       .filter(([, value]) => value !== undefined)
-      .map(([field, value]) => withoutEngine(use(nameOfField(field), judge({ [field]: value })))),
+      .map(([field, value]) => withoutEngine(use(nameOfField(field), checkPart({ [field]: value })))),
   ];
 }
 
 /** Removes the hint about Docker from a feature, because it is reported once for the container. */
-function withoutEngine(one: Use): Use {
+function withoutEngine(one: FeatureUse): FeatureUse {
   return one.needs.includes('docker') ? { ...one, verdict: 'works', hint: one.hint?.split(`${ENGINE}; `)[1] } : one;
 }
 
-function useOfNetwork({ name }: mesos.NetworkInfo, judgement: Judgement): Use {
+function useOfNetwork({ name }: mesos.NetworkInfo, support: TaskSupportResult): FeatureUse {
   const what = `network ${name}`;
-  if (judgement.refused !== undefined) return use(what, judgement);
-  if (judgement.needsEngine)
+  if (support.refused !== undefined) return use(what, support);
+  if (support.needsEngine)
     return {
       what,
       verdict: 'otherwise',
       hint: `the engines need it: docker network create ${name}`,
       needs: ['docker'],
     };
-  if (name === 'bridge') return use(what, judgement);
+  if (name === 'bridge') return use(what, support);
   const byFile = 'agents with its file in --network-cni-config-dir';
   // Marathon's name for container/bridge.
   return use(
     what,
-    judgement,
+    support,
     name === 'mesos-bridge' ? `Marathon with --mesos_bridge_name bridge, or ${byFile}` : byFile,
   );
 }
@@ -236,14 +236,14 @@ function nameOfField(field: string): string {
 }
 
 /** Checks a task's health check. Before Mesos 1.2, masters do not report its type. */
-function usesOfHealthCheck(written: unknown): readonly Use[] {
+function usesOfHealthCheck(written: unknown): readonly FeatureUse[] {
   const check = read(mesos.HealthCheck, written);
-  return check?.type === undefined ? [] : [use(`health checks (${check.type})`, judgeTask({ health_check: check }))];
+  return check?.type === undefined ? [] : [use(`health checks (${check.type})`, checkTaskSupport({ health_check: check }))];
 }
 
-function usesOfLimits(limits: unknown): readonly Use[] {
+function usesOfLimits(limits: unknown): readonly FeatureUse[] {
   return Object.keys(limits ?? {}).map((name) =>
-    use(`limits of ${name}`, judgeTask({ limits: { [name]: { value: 1 } } })),
+    use(`limits of ${name}`, checkTaskSupport({ limits: { [name]: { value: 1 } } })),
   );
 }
 

@@ -6,22 +6,22 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { getAsset, getRawAsset } from 'node:sea';
 import { gunzipSync } from 'node:zlib';
-import { messageOf, NEEDS_MENDING_STATUS } from '../../base/error.js';
-import { WORKER_OF } from '../../base/system/node-command.js';
-import { type Contents, chooseHome, keepInUse, PROGRAM_DIR, removeUnused, unpack } from './program-directory.js';
+import { messageOf, CONFIG_ERROR_EXIT_STATUS } from '../../base/error.js';
+import { WORKER_ROOT_ENV } from '../../base/system/node-command.js';
+import { type PackedProgramManifest, chooseUnpackRoot, keepInUse, PROGRAM_DIR, removeUnusedBuilds, unpack } from './program-directory.js';
 
 function unpackProgram(): string {
-  const contents: Contents = JSON.parse(getAsset('contents', 'utf8'));
+  const contents: PackedProgramManifest = JSON.parse(getAsset('contents', 'utf8'));
   try {
-    const home = chooseHome(process.env, process.geteuid?.() === 0);
+    const home = chooseUnpackRoot(process.env, process.geteuid?.() === 0);
     const directory = unpack(home, contents, () => gunzipSync(getRawAsset('files')));
     keepInUse(directory);
-    removeUnused(home, directory, Date.now());
+    removeUnusedBuilds(home, directory, Date.now());
     return directory;
   } catch (error) {
     const remedy = `set ${PROGRAM_DIR} to a directory of yours where programs may run`;
     process.stderr.write(`mesoctl: cannot unpack itself (${messageOf(error)}): ${remedy}\n`);
-    process.exit(NEEDS_MENDING_STATUS);
+    process.exit(CONFIG_ERROR_EXIT_STATUS);
   }
 }
 
@@ -31,8 +31,8 @@ function run(directory: string, file: string): void {
   (createRequire(importer)(importer) as (file: string) => void)(file);
 }
 
-const programOfParent = process.env[WORKER_OF];
-delete process.env[WORKER_OF];
+const programOfParent = process.env[WORKER_ROOT_ENV];
+delete process.env[WORKER_ROOT_ENV];
 if (programOfParent === undefined) {
   const directory = unpackProgram();
   run(directory, join(directory, 'bin/run.js'));

@@ -19,7 +19,7 @@ import { dirname, isAbsolute, join, resolve } from 'node:path';
 
 export const PROGRAM_DIR = 'MESOCTL_PROGRAM_DIR';
 
-export interface Contents {
+export interface PackedProgramManifest {
   /** Directory name, made of the version and a hash of all files. */
   readonly name: string;
   /** Modification time for all files. `/version` reports it as the build time. */
@@ -41,7 +41,7 @@ const OTHERS_MAY_WRITE = 0o022;
  * Returns the parent of the program directories. For root it ignores HOME, which sudo may leave pointing at another
  * user's home.
  */
-export function chooseHome(env: NodeJS.ProcessEnv, isRoot: boolean): string {
+export function chooseUnpackRoot(env: NodeJS.ProcessEnv, isRoot: boolean): string {
   const [given, cache] = [env[PROGRAM_DIR], env.XDG_CACHE_HOME];
   if (given) return resolve(given);
   if (isRoot) return '/var/lib/mesoctl/program';
@@ -59,7 +59,7 @@ function findUserHome(): string {
 }
 
 /** Unpacks missing or damaged files and returns the directory. `readFiles` is called only if a file must be written. */
-export function unpack(home: string, { name, unixSeconds, files }: Contents, readFiles: () => Buffer): string {
+export function unpack(home: string, { name, unixSeconds, files }: PackedProgramManifest, readFiles: () => Buffer): string {
   const directory = join(home, name);
   makeDirectory(directory);
   requireOwn(directory);
@@ -123,7 +123,7 @@ export function keepInUse(directory: string): void {
 }
 
 /** Deletes the directories of other builds that have been unused for a week. Errors are ignored. */
-export function removeUnused(home: string, ownDirectory: string, nowMs: number): void {
+export function removeUnusedBuilds(home: string, ownDirectory: string, nowMs: number): void {
   try {
     for (const path of readdirSync(home).flatMap((name) => (NAME.test(name) ? join(home, name) : []))) {
       const { uid, mtimeMs } = lstatSync(path);

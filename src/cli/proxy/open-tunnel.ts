@@ -1,7 +1,7 @@
 /** Opens a tunnel to the leading master, through which a plain HTTP client acts with this user's credentials. */
 import type { Duplex } from 'node:stream';
 import { MesoError } from '../../base/error.js';
-import { type Access, type AccessTo, accessTo, authorizationHeader } from '../../client/access.js';
+import { type Access, type NodeAccess, accessForRole, authorizationHeader } from '../../client/access.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import { type Address, formatAddress } from '../../net/address.js';
 import { dialHttp } from '../../net/dial.js';
@@ -13,13 +13,13 @@ export interface TunnelCluster {
 }
 
 /** Timeout for one master, including the connection. */
-const PATIENCE_MS = 5_000;
+const TIMEOUT_MS = 5_000;
 /** Maximum number of attempts. The leader may change between lookup and connection. */
 const ATTEMPTS = 3;
 
 /** Returns a tunnel to the leader. Aborting `over` cancels the attempt. */
 export async function openTunnel({ access: known, client }: TunnelCluster, over: AbortSignal): Promise<Duplex> {
-  const access = accessTo('master', known);
+  const access = accessForRole('master', known);
   for (let attempt = 1; ; attempt++) {
     // Find the leader, waiting for an election if necessary.
     await client.getInfo({ signal: over });
@@ -27,7 +27,7 @@ export async function openTunnel({ access: known, client }: TunnelCluster, over:
     if (master === undefined) throw new MesoError('NO_LEADER', 'no master leads');
     await access?.refresh?.();
     try {
-      return await ask(master, access, over);
+      return await requestUpgrade(master, access, over);
     } catch (error) {
       const hasMoved = error instanceof MesoError && error.code === 'NOT_LEADER';
       if (!hasMoved || attempt === ATTEMPTS) throw error;
@@ -35,25 +35,25 @@ export async function openTunnel({ access: known, client }: TunnelCluster, over:
   }
 }
 
-function ask(master: Address, access: AccessTo | undefined, over: AbortSignal): Promise<Duplex> {
+function requestUpgrade(master: Address, access: NodeAccess | undefined, over: AbortSignal): Promise<Duplex> {
   const name = formatAddress(master);
   return new Promise((resolve, reject) => {
     const headers = { ...authorizationHeader(access), Host: name, Connection: 'Upgrade', Upgrade: TUNNEL_PROTOCOL };
     const request = dialHttp(master, { path: TUNNEL_PATH, headers, trust: access?.trust });
-    const timer = setTimeout(() => request.destroy(new Error(`no answer within ${PATIENCE_MS} ms`)), PATIENCE_MS);
+    const timer = setTimeout(() => request.destroy(new Error(`no answer within ${TIMEOUT_MS} ms`)), TIMEOUT_MS);
     const onOver = () => request.destroy(new Error('the proxy ends'));
     over.addEventListener('abort', onOver, { once: true });
-    const settle = () => {
+    const cleanUp = () => {
       clearTimeout(timer);
       over.removeEventListener('abort', onOver);
     };
     request.once('upgrade', (_response, socket, head) => {
-      settle();
+      cleanUp();
       if (head.length > 0) socket.unshift(head);
       resolve(socket);
     });
     request.once('response', (response) => {
-      settle();
+      cleanUp();
       response.resume();
       const { statusCode = 0 } = response;
       const isElsewhere = statusCode === 307 || statusCode === 503;
@@ -61,7 +61,7 @@ function ask(master: Address, access: AccessTo | undefined, over: AbortSignal): 
       reject(new MesoError(isElsewhere ? 'NOT_LEADER' : 'REFUSED', `${name} opens no tunnel: ${why}`));
     });
     request.once('error', (error) => {
-      settle();
+      cleanUp();
       reject(new MesoError('CONNECTION_LOST', `${name}: ${error.message}`, { cause: error }));
     });
     request.end();

@@ -20,14 +20,14 @@ export async function openProxyPort(
   at: Endpoint,
   cluster: TunnelCluster,
   over: AbortSignal,
-  onTrouble: (detail: string) => void,
+  onError: (detail: string) => void,
 ): Promise<ProxyPort> {
   const sockets = new Set<Socket>();
   const server = createSocketServer((socket) => {
     sockets.add(socket.once('close', () => sockets.delete(socket)));
     void serve(socket, cluster, over);
   });
-  const bound = await listen(server, { ...at, backlog: BACKLOG }, onTrouble);
+  const bound = await listen(server, { ...at, backlog: BACKLOG }, onError);
   return {
     bound,
     close() {

@@ -10,22 +10,22 @@ import type { OperatorClient } from '../../client/operator-client.js';
 import { type Endpoint, formatAddress } from '../../net/address.js';
 import { isLoopback } from '../../net/ip.js';
 import type { WhoAmI } from '../../wire/gen/mesoctl-security.js';
-import { askAccounts } from '../account/account-calls.js';
-import { callerText } from '../account/account-records.js';
-import type { Session } from '../cluster/session.js';
+import { callAccountApi } from '../account/account-calls.js';
+import { formatCaller } from '../account/account-records.js';
+import type { ClusterSession } from '../cluster/session.js';
 import { Interrupts } from '../interrupts.js';
-import { endpointOf, type ListenFlags } from '../listen-address.js';
+import { parseListenEndpoint, type ListenFlags } from '../listen-address.js';
 import { openProxyPort } from './proxy-port.js';
 
 /** Runs the proxy until a signal arrives, and returns the exit status. */
-export async function runProxy(options: ListenFlags, session: Session<OperatorClient>): Promise<number> {
+export async function runProxy(options: ListenFlags, session: ClusterSession<OperatorClient>): Promise<number> {
   const { access, client, console } = session;
-  const at = endpointOf(options, 'whoever reaches it would have your rights, in clear');
-  const caller = (await askAccounts({ type: 'WHOAMI' }, 'whoami', 'the masters', session)) ?? { security: 'off' };
+  const at = parseListenEndpoint(options, 'whoever reaches it would have your rights, in clear');
+  const caller = (await callAccountApi({ type: 'WHOAMI' }, 'whoami', 'the masters', session)) ?? { security: 'off' };
   const interrupts = new Interrupts(1);
   const over = interrupts.stage(0);
-  const tell = (trouble: string) => console.say(`mesoctl: ${trouble}`);
-  const port = await openProxyPort(at, { access, client }, over, tell).catch((error: NodeJS.ErrnoException) => {
+  const logError = (detail: string) => console.say(`mesoctl: ${detail}`);
+  const port = await openProxyPort(at, { access, client }, over, logError).catch((error: NodeJS.ErrnoException) => {
     interrupts.close();
     throw listenError(error, at);
   });
@@ -53,5 +53,5 @@ function rightsText(caller: WhoAmI, isLocal: boolean): string {
   const who = isLocal ? 'Whoever is on this machine' : 'Whoever reaches this machine';
   if (caller.principal === undefined)
     return caller.security === 'off' ? 'This cluster is open: it needs no proxy.' : `${who} is nobody there.`;
-  return `${who} has the rights of ${callerText(caller)} there. Ctrl-C ends it.`;
+  return `${who} has the rights of ${formatCaller(caller)} there. Ctrl-C ends it.`;
 }

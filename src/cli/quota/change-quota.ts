@@ -5,17 +5,17 @@
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { findNearest } from '../../base/text/nearest.js';
-import { amountsOf, configsOf, type Quota } from '../../views/facts/quota.js';
+import { toQuotaAmounts, toQuotaConfigs, type Quota } from '../../views/facts/quota.js';
 import { sanitize } from '../../views/text/width.js';
 import type * as master from '../../wire/gen/master.js';
 import type * as quota from '../../wire/gen/quota.js';
 import { validateQuotaConfigs } from '../../wire/validation/quota.js';
 import { clusterNameOf } from '../cluster/cluster-name.js';
 import { sendChange } from '../cluster/send-change.js';
-import { type Session, withinTimeout } from '../cluster/session.js';
+import { type ClusterSession, withinTimeout } from '../cluster/session.js';
 import { type ConfirmOptions, confirm } from '../confirm.js';
 import { type AmountChanges, amountsText, withChanges } from './quota-amounts.js';
-import { explainRefusal } from './quota-refusal.js';
+import { explainQuotaRejection } from './quota-refusal.js';
 
 /** JSON output, specified by docs/schemas/quota-set.json. `quota remove` prints a list of these. */
 interface QuotaChange {
@@ -45,7 +45,7 @@ export interface RemoveQuotaOptions extends ConfirmOptions {
 
 const LIST = 'mesoctl quota list';
 
-export async function setQuota(options: SetQuotaOptions, session: Session): Promise<void> {
+export async function setQuota(options: SetQuotaOptions, session: ClusterSession): Promise<void> {
   const { role, guarantees, limits, force, dryRun, json } = options;
   const quotas = await readQuotas(session);
   const before = quotas.get(role) ?? null;
@@ -61,7 +61,7 @@ export async function setQuota(options: SetQuotaOptions, session: Session): Prom
 }
 
 /** Returns the exit status. */
-export async function removeQuotas(options: RemoveQuotaOptions, session: Session): Promise<number> {
+export async function removeQuotas(options: RemoveQuotaOptions, session: ClusterSession): Promise<number> {
   const { dryRun, json } = options;
   const roles = [...new Set(options.roles)];
   const quotas = await readQuotas(session);
@@ -82,7 +82,7 @@ export async function removeQuotas(options: RemoveQuotaOptions, session: Session
 }
 
 /** Fetches the committed quotas, by role. */
-async function readQuotas({ client, timeoutMs }: Session): Promise<ReadonlyMap<string, Quota>> {
+async function readQuotas({ client, timeoutMs }: ClusterSession): Promise<ReadonlyMap<string, Quota>> {
   const { get_quota } = await withinTimeout(timeoutMs, 'the list of quotas', (signal) =>
     client.call({ type: 'GET_QUOTA' }, { signal }),
   );
@@ -90,28 +90,28 @@ async function readQuotas({ client, timeoutMs }: Session): Promise<ReadonlyMap<s
 }
 
 function quotaOf({ guarantees, limits }: quota.QuotaConfig): Quota {
-  return { guarantees: amountsOf(guarantees), limits: amountsOf(limits) };
+  return { guarantees: toQuotaAmounts(guarantees), limits: toQuotaAmounts(limits) };
 }
 
 /** Runs the master's quota validation locally, before the change is sent. */
 function check(role: string, wanted: Quota): void {
-  const complaint = validateQuotaConfigs(configsOf(new Map([[role, wanted]])));
-  if (isRejection(complaint))
-    throw new MesoError('BAD_INPUT', complaint.message, { suggestions: ['mesoctl quota set --help'] });
+  const result = validateQuotaConfigs(toQuotaConfigs(new Map([[role, wanted]])));
+  if (isRejection(result))
+    throw new MesoError('BAD_INPUT', result.message, { suggestions: ['mesoctl quota set --help'] });
 }
 
 async function send(
   quotas: ReadonlyMap<string, Quota>,
   wanted: ReadonlyMap<string, Quota>,
   { force, dryRun }: { readonly force: boolean; readonly dryRun: boolean },
-  session: Session,
+  session: ClusterSession,
 ): Promise<void> {
-  const call: master.Call = { type: 'UPDATE_QUOTA', update_quota: { force, quota_configs: configsOf(wanted) } };
+  const call: master.Call = { type: 'UPDATE_QUOTA', update_quota: { force, quota_configs: toQuotaConfigs(wanted) } };
   try {
     await sendChange(call, { dryRun, look: LIST }, session);
   } catch (error) {
     if (!(error instanceof MesoError) || error.code !== 'REFUSED') throw error;
-    throw await explainRefusal(error, { quotas, wanted, force }, session);
+    throw await explainQuotaRejection(error, { quotas, wanted, force }, session);
   }
 }
 

@@ -1,25 +1,25 @@
 /** Implements `quota list`: prints each role's guarantees, limits and usage. */
 import { sh } from '../../base/text/shell-word.js';
-import { plainContext } from '../../views/facts/field.js';
+import { plainRowContext } from '../../views/facts/field.js';
 import { loadModel } from '../cluster/load-model.js';
-import { type Session, type SessionFlags, withSession } from '../cluster/session.js';
+import { type ClusterSession, type SessionFlags, withSession } from '../cluster/session.js';
 import { chooseColumns, type ListFlags } from '../list/list-options.js';
 import { ListTable } from '../list/list-table.js';
-import { formatDocument, type OutputForm, outputFormOf } from '../output-form.js';
+import { formatDocument, type OutputFormat, outputFormatOf } from '../output-form.js';
 import { QUOTA_COLUMNS } from './quota-columns.js';
 import { type QuotaRow, quotaRecords, quotaRows } from './quota-rows.js';
 
 export type QuotaListFlags = SessionFlags &
-  Pick<ListFlags, 'json' | 'columns' | 'no-header'> & { readonly output?: Exclude<OutputForm, 'wide'> | undefined };
+  Pick<ListFlags, 'json' | 'columns' | 'no-header'> & { readonly output?: Exclude<OutputFormat, 'wide'> | undefined };
 
 export function listQuotas(flags: QuotaListFlags): Promise<void> {
-  chooseColumns(flags.columns, outputFormOf(flags), QUOTA_COLUMNS);
+  chooseColumns(flags.columns, outputFormatOf(flags), QUOTA_COLUMNS);
   return withSession(flags, (session) => printQuotas(flags, session));
 }
 
-export async function printQuotas(flags: QuotaListFlags, session: Session): Promise<void> {
+export async function printQuotas(flags: QuotaListFlags, session: ClusterSession): Promise<void> {
   const { console } = session;
-  const form = outputFormOf(flags);
+  const form = outputFormatOf(flags);
   const model = await loadModel(session, ['ROLES'], 'the list of quotas');
   const view = model.tables.roles.open({ filter: '' });
   const roles = view.window(0, Number.POSITIVE_INFINITY).map(({ role }) => role);
@@ -31,8 +31,8 @@ export async function printQuotas(flags: QuotaListFlags, session: Session): Prom
   else await printTable(quotaRows(roles), flags, session);
 }
 
-async function printTable(rows: readonly QuotaRow[], flags: QuotaListFlags, { console }: Session): Promise<void> {
-  const context = plainContext(0);
+async function printTable(rows: readonly QuotaRow[], flags: QuotaListFlags, { console }: ClusterSession): Promise<void> {
+  const context = plainRowContext(0);
   const hasNotes = flags.columns !== undefined || rows.some(({ severity }) => severity === 'bad');
   const table = new ListTable(rows, context, {
     columns: chooseColumns(flags.columns, 'table', QUOTA_COLUMNS).filter(({ key }) => hasNotes || key !== 'note'),

@@ -2,8 +2,8 @@
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { splitList } from '../../base/text/split-list.js';
-import { formatAmounts, misspeltResource, parseAmount } from '../../offers/resources/amount-text.js';
-import type { Amounts } from '../../views/facts/quota.js';
+import { formatAmounts, validateResourceSpelling, parseAmount } from '../../offers/resources/amount-text.js';
+import type { QuotaAmounts } from '../../views/facts/quota.js';
 import { sanitize } from '../../views/text/width.js';
 
 /** New amounts by resource name. Null removes the amount. */
@@ -28,7 +28,7 @@ export function parseAmounts(flag: string, texts: readonly string[] = []): Amoun
  * Validates a resource name and parses its amount. Removals skip this, so that a misspelt name can still be removed.
  */
 function amountOf(flag: string, name: string, text: string): number {
-  const misspelt = misspeltResource(name);
+  const misspelt = validateResourceSpelling(name);
   if (misspelt !== undefined) throw refuse(flag, misspelt.message);
   if (name === 'ports') throw refuse(flag, 'ports have no quota, only amounts such as cpus, mem, disk and gpus');
   const amount = parseAmount(name, text);
@@ -43,7 +43,7 @@ function refuse(flag: string, message: string): MesoError {
   });
 }
 
-export function withChanges(amounts: Amounts, changes: AmountChanges): Amounts {
+export function withChanges(amounts: QuotaAmounts, changes: AmountChanges): QuotaAmounts {
   const merged: Record<string, number> = { ...amounts };
   for (const [name, amount] of Object.entries(changes))
     if (amount === null) delete merged[name];
@@ -52,6 +52,6 @@ export function withChanges(amounts: Amounts, changes: AmountChanges): Amounts {
 }
 
 /** Formats amounts as `cpus 4, mem 8G`, or `none` if there are none. */
-export function amountsText(amounts: Amounts): string {
+export function amountsText(amounts: QuotaAmounts): string {
   return sanitize(formatAmounts(Object.entries(amounts))) || NONE;
 }

@@ -1,7 +1,7 @@
 /** Columns of the `quota list` table. */
 import { formatPercent } from '../../base/text/format.js';
 import { formatAmount } from '../../offers/resources/amount-text.js';
-import { type Column, foreign } from '../../views/facts/field.js';
+import { type Column, sanitizeCell } from '../../views/facts/field.js';
 import type { QuotaRow } from './quota-rows.js';
 
 export const QUOTA_COLUMNS: readonly Column<QuotaRow>[] = [
@@ -12,7 +12,7 @@ export const QUOTA_COLUMNS: readonly Column<QuotaRow>[] = [
     priority: 1,
     isFlexible: true,
     width: 8,
-    text: ({ role }) => foreign(role),
+    text: ({ role }) => sanitizeCell(role),
   },
   {
     key: 'resource',
@@ -21,7 +21,7 @@ export const QUOTA_COLUMNS: readonly Column<QuotaRow>[] = [
     priority: 1,
     width: 8,
     maxWidth: 24,
-    text: ({ resource }) => foreign(resource),
+    text: ({ resource }) => sanitizeCell(resource),
   },
   amountColumn('used', 'USED', 4),
   amountColumn('offered', 'OFFERED', 6),

@@ -4,15 +4,15 @@
  */
 
 import { MesoError } from '../../base/error.js';
-import { thousandths } from '../../base/text/format.js';
+import { roundToThousandths } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { formatExactAmounts } from '../../offers/resources/amount-text.js';
 import { isStrictSubroleOf, parentRole } from '../../offers/resources/roles.js';
-import { type Amounts, configsOf, type Quota } from '../../views/facts/quota.js';
+import { type QuotaAmounts, toQuotaConfigs, type Quota } from '../../views/facts/quota.js';
 import type * as master from '../../wire/gen/master.js';
-import { type Session, withinTimeout } from '../cluster/session.js';
+import { type ClusterSession, withinTimeout } from '../cluster/session.js';
 
-export interface RefusedChange {
+export interface RejectedQuotaChange {
   /** All quotas before the change. */
   readonly quotas: ReadonlyMap<string, Quota>;
   /** The requested quotas. An empty quota is a removal. */
@@ -36,37 +36,37 @@ interface Explanation {
 
 const NONE: Quota = { guarantees: {}, limits: {} };
 
-export async function explainRefusal(error: MesoError, change: RefusedChange, session: Session): Promise<MesoError> {
+export async function explainQuotaRejection(error: MesoError, change: RejectedQuotaChange, session: ClusterSession): Promise<MesoError> {
   const { reason, message, suggestions } =
-    limitContradiction(change) ?? guaranteeContradiction(change) ?? (await askedReason(change, session));
+    limitContradiction(change) ?? guaranteeContradiction(change) ?? (await probeReason(change, session));
   // The master begins its text as Mesos does, with the name of a protobuf message that users of this command never see.
   const words = message ?? String(error.details.reason ?? error.message).replace(/^Invalid QuotaConfig: /, '');
   return new MesoError('REFUSED', words, { cause: error, details: { ...error.details, why: reason }, suggestions });
 }
 
 /** Detects a role whose limit exceeds that of an ancestor. */
-function limitContradiction(change: RefusedChange): Explanation | undefined {
+function limitContradiction(change: RejectedQuotaChange): Explanation | undefined {
   const after = quotasAfter(change);
   for (const [role, { limits }] of after)
     for (const [above, { limits: upper }] of after)
       if (isStrictSubroleOf(role, above))
-        for (const [name, most] of Object.entries(upper)) {
+        for (const [name, parentLimit] of Object.entries(upper)) {
           const limit = limits[name];
-          if (limit === undefined || limit <= most) continue;
-          const texts = formatExactAmounts(name, limit, most);
+          if (limit === undefined || limit <= parentLimit) continue;
+          const texts = formatExactAmounts(name, limit, parentLimit);
           return {
             reason: 'LIMIT_ABOVE_PARENT',
             message: `the limit of ${texts[0]} ${name} of role ${role} is above the ${texts[1]} of role ${above}, which covers it`,
             suggestions: change.wanted.has(role)
-              ? [sh`mesoctl quota set ${above} --limit ${name}=${limit}`, `--limit ${name}=${most}`]
-              : [sh`mesoctl quota set ${role} --limit ${name}=${most}`, `--limit ${name}=${limit}`],
+              ? [sh`mesoctl quota set ${above} --limit ${name}=${limit}`, `--limit ${name}=${parentLimit}`]
+              : [sh`mesoctl quota set ${role} --limit ${name}=${parentLimit}`, `--limit ${name}=${limit}`],
           };
         }
   return undefined;
 }
 
 /** Detects a role whose guarantee is less than the sum of its children's. */
-function guaranteeContradiction(change: RefusedChange): Explanation | undefined {
+function guaranteeContradiction(change: RejectedQuotaChange): Explanation | undefined {
   const after = quotasAfter(change);
   const parents = new Set([...after.keys()].map(parentRole).filter((role) => role !== undefined));
   for (const parent of parents) {
@@ -94,15 +94,15 @@ function guaranteeContradiction(change: RefusedChange): Explanation | undefined 
 /**
  * For a consistent hierarchy, uses dry runs to find whether usage, capacity or the role whitelist caused the rejection.
  */
-async function askedReason({ wanted, force }: RefusedChange, session: Session): Promise<Explanation> {
+async function probeReason({ wanted, force }: RejectedQuotaChange, session: ClusterSession): Promise<Explanation> {
   const [role = ''] = wanted.keys();
-  if (force || !(await isTaken(wanted, true, session)))
+  if (force || !(await isAccepted(wanted, true, session)))
     return {
       reason: 'ROLE_NOT_LISTED',
       suggestions: [`--roles of the masters with ${role} in it`, 'mesoctl role list'],
     };
   const guarantees = new Map(Array.from(wanted, ([name, one]) => [name, { ...NONE, guarantees: one.guarantees }]));
-  if (await isTaken(guarantees, false, session))
+  if (await isAccepted(guarantees, false, session))
     return {
       reason: 'LIMIT_BELOW_USE',
       suggestions: ['--force (what runs goes on, nothing new starts)', sh`mesoctl task list --filter role=${role}`],
@@ -113,12 +113,12 @@ async function askedReason({ wanted, force }: RefusedChange, session: Session): 
   };
 }
 
-async function isTaken(
+async function isAccepted(
   wanted: ReadonlyMap<string, Quota>,
   force: boolean,
-  { client, timeoutMs }: Session,
+  { client, timeoutMs }: ClusterSession,
 ): Promise<boolean> {
-  const call: master.Call = { type: 'UPDATE_QUOTA', update_quota: { force, quota_configs: configsOf(wanted) } };
+  const call: master.Call = { type: 'UPDATE_QUOTA', update_quota: { force, quota_configs: toQuotaConfigs(wanted) } };
   try {
     await withinTimeout(timeoutMs, 'the answer to CHECK', (signal) => client.check(call, { signal }));
     return true;
@@ -128,13 +128,13 @@ async function isTaken(
   }
 }
 
-function quotasAfter({ quotas, wanted }: RefusedChange): ReadonlyMap<string, Quota> {
+function quotasAfter({ quotas, wanted }: RejectedQuotaChange): ReadonlyMap<string, Quota> {
   return new Map([...quotas, ...wanted]);
 }
 
-function sumOf(amounts: readonly Amounts[]): Amounts {
+function sumOf(amounts: readonly QuotaAmounts[]): QuotaAmounts {
   const sums: Record<string, number> = {};
   for (const one of amounts)
-    for (const [name, amount] of Object.entries(one)) sums[name] = thousandths((sums[name] ?? 0) + amount);
+    for (const [name, amount] of Object.entries(one)) sums[name] = roundToThousandths((sums[name] ?? 0) + amount);
   return sums;
 }

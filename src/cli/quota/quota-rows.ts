@@ -1,6 +1,6 @@
 /** Converts quotas into table rows, one per role and resource, and into JSON records (docs/schemas/quota-list.json). */
 import { STANDARD_NAMES } from '../../offers/resources/resource-kind.js';
-import { type Amounts, amountsOf } from '../../views/facts/quota.js';
+import { type QuotaAmounts, toQuotaAmounts } from '../../views/facts/quota.js';
 import type { Severity } from '../../views/facts/rows.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 
@@ -21,12 +21,12 @@ export interface QuotaRow {
 
 export interface QuotaRecord {
   readonly role: string;
-  readonly guarantees: Amounts;
-  readonly limits: Amounts;
-  readonly used: Amounts;
-  readonly offered: Amounts;
+  readonly guarantees: QuotaAmounts;
+  readonly limits: QuotaAmounts;
+  readonly used: QuotaAmounts;
+  readonly offered: QuotaAmounts;
   /** Fraction of each guarantee that is used or offered, from 0 to 1. */
-  readonly met: Amounts;
+  readonly met: QuotaAmounts;
 }
 
 /** Returns the rows in the order of the role hierarchy. */
@@ -51,7 +51,7 @@ export function quotaRecords(roles: readonly api.Role[]): readonly QuotaRecord[]
   return sorted(roles).map(({ name, quota = {} }) => {
     const { guarantees, limits, consumed, offered } = amountsIn(quota);
     const names = resourcesOf(quota);
-    const whole = (amounts: Amounts) => Object.fromEntries(names.map((resource) => [resource, amounts[resource] ?? 0]));
+    const whole = (amounts: QuotaAmounts) => Object.fromEntries(names.map((resource) => [resource, amounts[resource] ?? 0]));
     const met = Object.entries(guarantees).map(([resource, guarantee]) => {
       const part = metOf(guarantee, (consumed[resource] ?? 0) + (offered[resource] ?? 0));
       return [resource, Number(part.toFixed(4))] as const;
@@ -73,10 +73,10 @@ function metOf(guarantee: number, has: number): number {
 
 function amountsIn({ guarantees, limits, consumed, offered }: api.RoleQuota) {
   return {
-    guarantees: amountsOf(guarantees),
-    limits: amountsOf(limits),
-    consumed: amountsOf(consumed),
-    offered: amountsOf(offered),
+    guarantees: toQuotaAmounts(guarantees),
+    limits: toQuotaAmounts(limits),
+    consumed: toQuotaAmounts(consumed),
+    offered: toQuotaAmounts(offered),
   };
 }
 

@@ -16,9 +16,9 @@ export interface SetQuotaFlags extends SessionFlags {
 }
 
 export async function runSetQuota(role: string, flags: SetQuotaFlags): Promise<void> {
-  const complaint = validateRole(role);
-  if (complaint !== undefined)
-    throw new MesoError('BAD_INPUT', complaint.message, { suggestions: ['mesoctl role list'] });
+  const rejection = validateRole(role);
+  if (rejection !== undefined)
+    throw new MesoError('BAD_INPUT', rejection.message, { suggestions: ['mesoctl role list'] });
   const guarantees = parseAmounts('--guarantee', flags.guarantee);
   const limits = parseAmounts('--limit', flags.limit);
   if (Object.keys(guarantees).length + Object.keys(limits).length === 0)

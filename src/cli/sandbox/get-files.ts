@@ -6,17 +6,17 @@ import { isRejection } from '../../base/rejection.js';
 import { sharedSignal } from '../../base/system/shared-signal.js';
 import { formatBytes, formatCount, formatCounted } from '../../base/text/format.js';
 import { sanitize } from '../../views/text/width.js';
-import type { Session } from '../cluster/session.js';
+import type { ClusterSession } from '../cluster/session.js';
 import { Interrupts } from '../interrupts.js';
 import { Progress } from '../progress.js';
 import { type Output, openOutput } from '../task/output.js';
 import { copyFile } from './copy-file.js';
 import { openSandbox, type Sandbox, unreadableError } from './open-sandbox.js';
-import { type Copy, type CopyPlan, localName, planCopies } from './plan-copies.js';
-import { noSuchFile, parseSandboxPath, placeOf } from './sandbox-entry.js';
-import { saveFile, thereAlready, type Write, writeError } from './save-file.js';
+import { type PlannedFileCopy, type CopyPlan, safeLocalName, planCopies } from './plan-copies.js';
+import { noSuchFile, parseSandboxPath, agentFilePath } from './sandbox-entry.js';
+import { saveFile, fileExistsError, type ChunkWriter, writeError } from './save-file.js';
 
-export interface GetOptions {
+export interface GetFilesOptions {
   readonly reference: string;
   readonly framework: string | undefined;
   /** Sandbox paths as the user typed them. */
@@ -28,7 +28,7 @@ export interface GetOptions {
 }
 
 /** A downloaded file, as specified by docs/schemas/task-get.json. */
-interface Got {
+interface DownloadedFile {
   readonly path: string;
   readonly file: string;
   readonly size_bytes: number;
@@ -42,7 +42,7 @@ interface Targets {
 const FILES_AT_ONCE = 4;
 
 /** Returns the exit status. */
-export async function getFiles(options: GetOptions, session: Session): Promise<number> {
+export async function getFiles(options: GetFilesOptions, session: ClusterSession): Promise<number> {
   const paths = options.paths.map((text) => {
     const path = parseSandboxPath(text);
     if (isRejection(path)) throw new MesoError('BAD_INPUT', path.message);
@@ -78,8 +78,8 @@ class GetJob {
 
   constructor(
     private readonly sandbox: Sandbox,
-    private readonly options: GetOptions,
-    private readonly session: Session,
+    private readonly options: GetFilesOptions,
+    private readonly session: ClusterSession,
     stopped: AbortSignal,
   ) {
     this.#signal = sharedSignal(AbortSignal.any([stopped, this.#over.signal]));
@@ -97,7 +97,7 @@ class GetJob {
     if (plans.some(({ directories }) => directories.length > 0))
       throw new MesoError('BAD_INPUT', 'a directory does not go to stdout', { suggestions: ['-o DIR'] });
     this.#expect(plans);
-    const write: Write = (data) => output.write('stdout', data);
+    const write: ChunkWriter = (data) => output.write('stdout', data);
     for (const copy of plans.flatMap(({ files }) => files))
       await this.#copy(copy, write).catch((error: unknown) => {
         throw this.#reasonOf(copy, error);
@@ -131,7 +131,7 @@ class GetJob {
     const isDirectory = output.endsWith('/') || (await stat(output).catch(() => undefined))?.isDirectory() === true;
     if (!isDirectory && paths.length === 1) return { into: undefined, targets: [output] };
     const targets = paths.map((path) =>
-      join(output, localName(path === '' ? this.sandbox.task.task_id.value : basename(path))),
+      join(output, safeLocalName(path === '' ? this.sandbox.task.task_id.value : basename(path))),
     );
     const twice = targets.find((target, i) => targets.indexOf(target) !== i);
     if (twice === undefined) return { into: output, targets };
@@ -148,8 +148,8 @@ class GetJob {
     }
   }
 
-  async #saveAll(files: readonly Copy[], leftOut: string[]): Promise<readonly Got[]> {
-    const got: Got[] = [];
+  async #saveAll(files: readonly PlannedFileCopy[], leftOut: string[]): Promise<readonly DownloadedFile[]> {
+    const got: DownloadedFile[] = [];
     const queue = [...files];
     const worker = async (): Promise<void> => {
       for (let copy = queue.shift(); copy !== undefined; copy = queue.shift()) {
@@ -183,16 +183,16 @@ class GetJob {
   }
 
   /** Converts a download error into one that names the missing file or the bad link. */
-  #reasonOf({ isLink, path }: Copy, error: unknown): unknown {
+  #reasonOf({ isLink, path }: PlannedFileCopy, error: unknown): unknown {
     if (isLink && error instanceof MesoError && (error.code === 'NOT_FOUND' || error.code === 'BAD_INPUT'))
       return new MesoError('NOT_FOUND', sanitize(`${path} is a link to no file of the sandbox`), { cause: error });
     return isMissing(error) ? noSuchFile(this.sandbox, path) : error;
   }
 
-  #copy({ path }: Copy, write: Write): Promise<number> {
+  #copy({ path }: PlannedFileCopy, write: ChunkWriter): Promise<number> {
     const { agent, path: root } = this.sandbox;
     return copyFile({
-      open: (signal) => agent.openFile(placeOf(root, path), signal),
+      open: (signal) => agent.openFile(agentFilePath(root, path), signal),
       write: async (data) => {
         await write(data);
         this.#bytes += data.length;
@@ -225,7 +225,7 @@ function isMissing(error: unknown): boolean {
 /** Refuses an existing directory, whose contents would be mixed with the download. */
 async function refuseTaken(directory: string | undefined): Promise<void> {
   if (directory !== undefined && (await stat(directory).catch(() => undefined)) !== undefined)
-    throw thereAlready(directory);
+    throw fileExistsError(directory);
 }
 
 async function makeDirectory(path: string): Promise<void> {
@@ -234,7 +234,7 @@ async function makeDirectory(path: string): Promise<void> {
   });
 }
 
-function textOf(got: readonly Got[], plans: readonly CopyPlan[]): string {
+function textOf(got: readonly DownloadedFile[], plans: readonly CopyPlan[]): string {
   const bytes = formatBytes(got.reduce((sum, { size_bytes }) => sum + size_bytes, 0));
   const directories = plans.flatMap(({ directories }) => directories.slice(0, 1));
   const [only] = got;

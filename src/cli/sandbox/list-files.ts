@@ -6,11 +6,11 @@ import { formatMode } from '../../runtime/sandbox/legacy-files.js';
 import { timeRecord } from '../../views/facts/json.js';
 import { sanitize } from '../../views/text/width.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { type Session, withinTimeout } from '../cluster/session.js';
-import { formatDocument, type OutputForm } from '../output-form.js';
+import { type ClusterSession, withinTimeout } from '../cluster/session.js';
+import { formatDocument, type OutputFormat } from '../output-form.js';
 import { formatTable } from '../table.js';
 import { openSandbox, type Sandbox, unreadableError } from './open-sandbox.js';
-import { lookAt, noSuchFile, parseSandboxPath, type SandboxEntry } from './sandbox-entry.js';
+import { listOrStat, noSuchFile, parseSandboxPath, type SandboxEntry } from './sandbox-entry.js';
 
 export interface ListFilesOptions {
   readonly reference: string;
@@ -18,10 +18,10 @@ export interface ListFilesOptions {
   /** The path as the user typed it. Defaults to the sandbox root. */
   readonly path: string | undefined;
   readonly recursive: boolean;
-  readonly form: OutputForm;
+  readonly form: OutputFormat;
 }
 
-export async function listSandbox(options: ListFilesOptions, session: Session): Promise<void> {
+export async function listSandbox(options: ListFilesOptions, session: ClusterSession): Promise<void> {
   const { form, framework, recursive, reference } = options;
   const path = parseSandboxPath(options.path ?? '');
   if (isRejection(path)) throw new MesoError('BAD_INPUT', path.message);
@@ -52,7 +52,7 @@ async function read(
   recursive: boolean,
   signal: AbortSignal,
 ): Promise<readonly SandboxEntry[]> {
-  const found = await lookAt(sandbox, path, signal);
+  const found = await listOrStat(sandbox, path, signal);
   if ('kind' in found) return [found];
   if (!recursive) return found;
   const all: SandboxEntry[] = [];

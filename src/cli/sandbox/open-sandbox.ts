@@ -6,15 +6,15 @@
 import { MesoError } from '../../base/error.js';
 import { formatAgeOf } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import { openAgent } from '../../client/agent-place.js';
-import { findAgentAddress, RoamingAgent } from '../../client/roaming-agent.js';
-import { causeOf } from '../../views/facts/health.js';
-import { taskStateWord } from '../../views/facts/task.js';
-import { sandboxOf } from '../../views/facts/task-detail.js';
+import { createAgentClient } from '../../client/agent-place.js';
+import { findAgentAddress, RelocatingAgentClient } from '../../client/roaming-agent.js';
+import { taskCauseLabel } from '../../views/facts/health.js';
+import { taskStateLabel } from '../../views/facts/task.js';
+import { taskSandboxPath } from '../../views/facts/task-detail.js';
 import { sanitize } from '../../views/text/width.js';
 import type { Response_Match, Task } from '../../wire/gen/mesoctl-api.js';
 import { isTerminal } from '../../wire/task-state.js';
-import { type Session, withinTimeout } from '../cluster/session.js';
+import { type ClusterSession, withinTimeout } from '../cluster/session.js';
 import { frameworkIdOf } from '../show/show-one.js';
 import { findTask, type TaskSource } from '../task/find-task.js';
 import { findAgentOf } from '../task/task-agent.js';
@@ -24,7 +24,7 @@ export interface Sandbox {
   readonly task: Task;
   /** The master's full information about the task and its agent. */
   readonly match: Response_Match;
-  readonly agent: RoamingAgent;
+  readonly agent: RelocatingAgentClient;
   /** The sandbox path in the agent's file API. */
   readonly path: string;
   readonly subject: SandboxSubject;
@@ -46,14 +46,14 @@ const AGENT_TIMEOUT_MS = 10_000;
 /** Finds the task and its agent, and checks that the sandbox exists. */
 export async function openSandbox(
   { canWait, framework, reference, subject }: SandboxRequest,
-  session: Session & Pick<TaskSource, 'services'>,
+  session: ClusterSession & Pick<TaskSource, 'services'>,
 ): Promise<Sandbox> {
   const found = await withinTimeout(session.timeoutMs, 'the task', async (signal) => {
     const frameworkId = await frameworkIdOf(session, framework, signal);
     return findTask(session, reference, { signal, frameworkId });
   });
   const { task } = found;
-  const path = sandboxOf(found);
+  const path = taskSandboxPath(found);
   if (task === undefined || path === undefined)
     throw new MesoError(
       'NOT_FOUND',
@@ -66,10 +66,10 @@ export async function openSandbox(
   const match = { ...found, agent };
   if (agent?.ip === undefined || agent.port === undefined) throw unreachableError({ match, subject }, session);
   const agentId = agent.agent_id.value;
-  const client = new RoamingAgent({
+  const client = new RelocatingAgentClient({
     address: { host: agent.ip, port: agent.port },
     find: () => findAgentAddress(session.client, agentId),
-    connect: (address) => openAgent(session.client, { ...address, agentId }, { timeoutMs: AGENT_TIMEOUT_MS }),
+    connect: (address) => createAgentClient(session.client, { ...address, agentId }, { timeoutMs: AGENT_TIMEOUT_MS }),
   });
   const sandbox = { task, match, agent: client, path, subject };
   try {
@@ -87,7 +87,7 @@ export async function openSandbox(
 export function unreadableError(
   error: unknown,
   { match, subject }: Pick<Sandbox, 'match' | 'subject'>,
-  session: Pick<Session, 'nowMs'>,
+  session: Pick<ClusterSession, 'nowMs'>,
 ): unknown {
   if (!(error instanceof MesoError)) return error;
   if (error.code === 'NOT_FOUND') {
@@ -106,7 +106,7 @@ export function unreadableError(
 /** Builds the error for an unreachable agent, with its hostname and the task's last known state. */
 function unreachableError(
   { match: { agent, task }, subject }: Pick<Sandbox, 'match' | 'subject'>,
-  { nowMs }: Pick<Session, 'nowMs'>,
+  { nowMs }: Pick<ClusterSession, 'nowMs'>,
   cause?: MesoError,
 ): MesoError {
   const id = task?.task_id.value ?? '';
@@ -124,6 +124,6 @@ function unreachableError(
 
 /** Formats a task's state and termination cause, such as `FAILED, exit 137`. */
 function lastState(task: Task): string {
-  const cause = isTerminal(task.state) ? causeOf(task) : '';
-  return [taskStateWord(task.state), cause].filter((word) => word !== '').join(', ');
+  const cause = isTerminal(task.state) ? taskCauseLabel(task) : '';
+  return [taskStateLabel(task.state), cause].filter((word) => word !== '').join(', ');
 }

@@ -5,9 +5,9 @@
  */
 import { join } from 'node:path';
 import { MesoError } from '../../base/error.js';
-import { lookAt, type Place, readDirectory, type SandboxEntry } from './sandbox-entry.js';
+import { listOrStat, type SandboxLocation, readDirectory, type SandboxEntry } from './sandbox-entry.js';
 
-export interface Copy {
+export interface PlannedFileCopy {
   /** Source path, relative to the sandbox. */
   readonly path: string;
   readonly target: string;
@@ -21,7 +21,7 @@ export interface Copy {
 export interface CopyPlan {
   /** Directories to create, parents first. */
   readonly directories: readonly string[];
-  readonly files: readonly Copy[];
+  readonly files: readonly PlannedFileCopy[];
   /** Skipped entries, each with the reason. */
   readonly leftOut: readonly string[];
 }
@@ -37,15 +37,15 @@ const HARMFUL_ON_WINDOWS = /[\\:*?"<>|]|[. ]$/g;
 const DEVICE_OF_WINDOWS = /^(?=(?:CON|CONIN\$|CONOUT\$|PRN|AUX|NUL|(?:COM|LPT)[\d¹²³]) *(?:\.|$))/i;
 
 /** Converts a sandbox name into a safe local path component. Control and bidirectional characters become `_`. */
-export function localName(name: string, platform = process.platform): string {
+export function safeLocalName(name: string, platform = process.platform): string {
   const safe = name.replace(HARMFUL, '_');
   if (safe === '' || safe === '.' || safe === '..') return '_';
   return platform === 'win32' ? safe.replace(HARMFUL_ON_WINDOWS, '_').replace(DEVICE_OF_WINDOWS, '_') : safe;
 }
 
 /** Plans the download of the sandbox's `path` to `target`. Throws NOT_FOUND. */
-export async function planCopies(place: Place, path: string, target: string, signal: AbortSignal): Promise<CopyPlan> {
-  const found = await lookAt(place, path, signal);
+export async function planCopies(place: SandboxLocation, path: string, target: string, signal: AbortSignal): Promise<CopyPlan> {
+  const found = await listOrStat(place, path, signal);
   if ('kind' in found) {
     if (found.kind === 'other')
       throw new MesoError('REFUSED', `${path} is a pipe, a socket or a device: it has no content`);
@@ -58,19 +58,19 @@ export async function planCopies(place: Place, path: string, target: string, sig
 
 class Walk implements CopyPlan {
   readonly directories: string[] = [];
-  readonly files: Copy[] = [];
+  readonly files: PlannedFileCopy[] = [];
   readonly leftOut: string[] = [];
   readonly #taken = new Set<string>();
 
   constructor(
-    private readonly place: Place,
+    private readonly place: SandboxLocation,
     private readonly signal: AbortSignal,
   ) {}
 
   async enter(entries: readonly SandboxEntry[], target: string): Promise<void> {
     this.directories.push(target);
     for (const entry of entries) {
-      const local = join(target, localName(entry.path.slice(entry.path.lastIndexOf('/') + 1)));
+      const local = join(target, safeLocalName(entry.path.slice(entry.path.lastIndexOf('/') + 1)));
       if (this.#taken.has(local)) this.leftOut.push(`${entry.path}: another file has its name here`);
       else if (entry.kind === 'other') this.leftOut.push(`${entry.path}: a pipe, a socket or a device`);
       else {
@@ -92,7 +92,7 @@ class Walk implements CopyPlan {
   }
 }
 
-function copyOf({ info, kind, path }: SandboxEntry, target: string): Copy {
+function copyOf({ info, kind, path }: SandboxEntry, target: string): PlannedFileCopy {
   const isExecutable = kind === 'file' && ((info.mode ?? 0) & 0o111) !== 0;
   return { path, target, sizeBytes: Number(info.size ?? 0), isExecutable, isLink: kind === 'link' };
 }

@@ -6,7 +6,7 @@
 import { MesoError } from '../../base/error.js';
 import { type Rejection, reject } from '../../base/rejection.js';
 import { sh } from '../../base/text/shell-word.js';
-import type { RoamingAgent } from '../../client/roaming-agent.js';
+import type { RelocatingAgentClient } from '../../client/roaming-agent.js';
 import { sanitize } from '../../views/text/width.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { Sandbox } from './open-sandbox.js';
@@ -36,20 +36,20 @@ export function parseSandboxPath(text: string): string | Rejection {
   return parts.join('/');
 }
 
-export interface Place {
-  readonly agent: Pick<RoamingAgent, 'listFiles'>;
+export interface SandboxLocation {
+  readonly agent: Pick<RelocatingAgentClient, 'listFiles'>;
   /** The sandbox root in the agent's file API. */
   readonly path: string;
 }
 
 /** Lists a directory. Returns undefined if `path` is not a directory, and throws NOT_FOUND if it does not exist. */
 export async function readDirectory(
-  { agent, path: root }: Place,
+  { agent, path: root }: SandboxLocation,
   path: string,
   signal?: AbortSignal,
 ): Promise<readonly SandboxEntry[] | undefined> {
   try {
-    const infos = await agent.listFiles(placeOf(root, path), signal);
+    const infos = await agent.listFiles(agentFilePath(root, path), signal);
     return infos.flatMap((info) => {
       const name = info.path.slice(info.path.lastIndexOf('/') + 1);
       const isName = name !== '' && name !== '.' && name !== '..' && !name.includes('\0');
@@ -62,8 +62,8 @@ export async function readDirectory(
 }
 
 /** Finds an entry by listing its parent directory. Throws NOT_FOUND. */
-export async function findEntry(place: Place, path: string, signal?: AbortSignal): Promise<SandboxEntry> {
-  const entries = await readDirectory(place, path.split('/').slice(0, -1).join('/'), signal);
+export async function findEntry(location: SandboxLocation, path: string, signal?: AbortSignal): Promise<SandboxEntry> {
+  const entries = await readDirectory(location, path.split('/').slice(0, -1).join('/'), signal);
   const entry = entries?.find((one) => one.path === path);
   if (entry === undefined) throw new MesoError('NOT_FOUND', `there is no ${path}`);
   return entry;
@@ -73,20 +73,20 @@ export async function findEntry(place: Place, path: string, signal?: AbortSignal
  * Returns the contents of a directory, or the entry itself for anything else, including a dangling link. Throws
  * NOT_FOUND.
  */
-export async function lookAt(
-  place: Place,
+export async function listOrStat(
+  location: SandboxLocation,
   path: string,
   signal?: AbortSignal,
 ): Promise<readonly SandboxEntry[] | SandboxEntry> {
-  const entries = await readDirectory(place, path, signal).catch((error: unknown) => {
+  const entries = await readDirectory(location, path, signal).catch((error: unknown) => {
     if (path !== '' && error instanceof MesoError && error.code === 'NOT_FOUND') return undefined;
     throw error;
   });
-  return entries ?? findEntry(place, path, signal);
+  return entries ?? findEntry(location, path, signal);
 }
 
 /** Returns the full path for the agent's file API. */
-export function placeOf(root: string, path: string): string {
+export function agentFilePath(root: string, path: string): string {
   return path === '' ? root : `${root}/${path}`;
 }
 

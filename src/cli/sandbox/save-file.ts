@@ -6,13 +6,13 @@ import { type FileHandle, open, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { MesoError, messageOf } from '../../base/error.js';
 
-export interface SaveOptions {
+export interface SaveFileOptions {
   readonly isExecutable: boolean;
   /** Overwrites an existing file. */
   readonly force: boolean;
 }
 
-export type Write = (data: Buffer) => Promise<void>;
+export type ChunkWriter = (data: Buffer) => Promise<void>;
 
 const ZEROS = Buffer.alloc(64 * 1024);
 let parts = 0;
@@ -20,13 +20,13 @@ let parts = 0;
 /** Saves what `fill` writes and returns its result. Throws REFUSED, NOT_ALLOWED, DISK or the error of `fill`. */
 export async function saveFile<T>(
   path: string,
-  { force, isExecutable }: SaveOptions,
-  fill: (write: Write) => Promise<T>,
+  { force, isExecutable }: SaveFileOptions,
+  fill: (write: ChunkWriter) => Promise<T>,
 ): Promise<T> {
   const found = await stat(path).catch(() => undefined);
   // A pipe or a device is written to, never replaced.
   if (found !== undefined && !found.isFile() && !found.isDirectory()) return writeInto(path, fill);
-  if (found !== undefined && !force) throw thereAlready(path);
+  if (found !== undefined && !force) throw fileExistsError(path);
   const part = join(dirname(path), `.mesoctl-${process.pid}-${parts++}.part`);
   const file = await orWriteError(path, open(part, 'wx', isExecutable ? 0o777 : 0o666));
   try {
@@ -41,7 +41,7 @@ export async function saveFile<T>(
   }
 }
 
-async function writeInto<T>(path: string, fill: (write: Write) => Promise<T>): Promise<T> {
+async function writeInto<T>(path: string, fill: (write: ChunkWriter) => Promise<T>): Promise<T> {
   const file = await orWriteError(path, open(path, 'w'));
   try {
     return await fill((data) => orWriteError(path, file.writeFile(data)));
@@ -50,7 +50,7 @@ async function writeInto<T>(path: string, fill: (write: Write) => Promise<T>): P
   }
 }
 
-function sparseWriter(file: FileHandle, path: string): Write {
+function sparseWriter(file: FileHandle, path: string): ChunkWriter {
   let at = 0;
   return async (data) => {
     const isHole = data.length <= ZEROS.length && data.equals(ZEROS.subarray(0, data.length));
@@ -68,7 +68,7 @@ async function reserve(path: string): Promise<void> {
   await (await orWriteError(path, open(path, 'wx'))).close();
 }
 
-export function thereAlready(path: string): MesoError {
+export function fileExistsError(path: string): MesoError {
   return new MesoError('REFUSED', `${path} is there already`, {
     details: { file: path },
     suggestions: ['-o with another name', '--force to replace it'],
@@ -85,7 +85,7 @@ async function orWriteError<T>(path: string, work: Promise<T>): Promise<T> {
 
 export function writeError(path: string, error: unknown): MesoError {
   const { code = '' } = error as NodeJS.ErrnoException;
-  if (code === 'EEXIST') return thereAlready(path);
+  if (code === 'EEXIST') return fileExistsError(path);
   // Strip the path from Node's message, because it names the temporary file.
   const reason = messageOf(error).replace(/, \w+( '.*')?$/, '');
   const isForbidden = code === 'EACCES' || code === 'EPERM' || code === 'EROFS';

@@ -5,35 +5,35 @@
 import { resolve } from 'node:path';
 import { MesoError } from '../../base/error.js';
 import { systemClock } from '../../base/system/clock.js';
-import { shellWord } from '../../base/text/shell-word.js';
+import { shellQuote } from '../../base/text/shell-word.js';
 import { defaultWorkDir } from '../../daemon/config/work-dir.js';
-import { writeClusterFile } from '../../daemon/security/cluster-file.js';
+import { writeSecurityFile } from '../../daemon/security/cluster-file.js';
 import { readKeys, securityDirectory } from '../../daemon/security/key-files.js';
-import { createAuthority } from '../../security/certificates/certificate.js';
+import { createCertificateAuthority } from '../../security/certificates/certificate.js';
 import type { Console } from '../console.js';
 
-const WHOEVER = 'Whoever has this file can be a master of the cluster: keep it where only you can read it.';
+const SECRET_FILE_WARNING = 'Whoever has this file can be a master of the cluster: keep it where only you can read it.';
 
-export async function makeAuthority(out: string, console: Console): Promise<void> {
-  const authority = createAuthority({ nowMs: systemClock.now().unixMs });
-  writeClusterFile(out, { authority, authorities: [authority.certificate] });
+export async function createCaFile(out: string, console: Console): Promise<void> {
+  const authority = createCertificateAuthority({ nowMs: systemClock.now().unixMs });
+  writeSecurityFile(out, { authority, authorities: [authority.certificate] });
   await console.print(`Made ${out}, the authority of a new cluster\n`);
-  console.say(WHOEVER);
-  console.hint(`Next, on each master: mesoctl master start --peers ... --security-file ${shellWord(out)}`);
+  console.say(SECRET_FILE_WARNING);
+  console.hint(`Next, on each master: mesoctl master start --peers ... --security-file ${shellQuote(out)}`);
 }
 
 /** Exports the CA from the master work directory `given`, or from the default work directory. */
-export async function exportAuthority(given: string | undefined, out: string, console: Console): Promise<void> {
+export async function exportCaFile(given: string | undefined, out: string, console: Console): Promise<void> {
   const workDir = resolve(given ?? defaultWorkDir('master', { isRoot: process.geteuid?.() === 0, env: process.env }));
   const keys = readKeys(workDir);
   if (keys?.authority === undefined)
     throw new MesoError('NOT_FOUND', `${securityDirectory(workDir)} has no authority of a cluster`, {
       suggestions: ['run this on a master, as its user, with the --work-dir that it has'],
     });
-  writeClusterFile(out, { authority: keys.authority, authorities: keys.authorities });
+  writeSecurityFile(out, { authority: keys.authority, authorities: keys.authorities });
   await console.print(`Wrote ${out}, the authority of this cluster\n`);
-  console.say(WHOEVER);
+  console.say(SECRET_FILE_WARNING);
   console.hint(
-    `After a restore whoever trusted this cluster trusts the new one: master start --security-file ${shellWord(out)}`,
+    `After a restore whoever trusted this cluster trusts the new one: master start --security-file ${shellQuote(out)}`,
   );
 }

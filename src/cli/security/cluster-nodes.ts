@@ -8,15 +8,15 @@ import { pause } from '../../client/back-off.js';
 import { timeRecord } from '../../views/facts/json.js';
 import { sanitize } from '../../views/text/width.js';
 import type { Authority, Node, Nodes, OpenClient } from '../../wire/gen/mesoctl-security.js';
-import { type AccountSession, askAccounts } from '../account/account-calls.js';
-import { endText, nodeRecord } from '../account/account-records.js';
+import { type AccountSession, callAccountApi } from '../account/account-calls.js';
+import { formatRelativeTime, nodeRecord } from '../account/account-records.js';
 import { type ConfirmOptions, confirm } from '../confirm.js';
-import { formatDocument, type OutputForm } from '../output-form.js';
+import { formatDocument, type OutputFormat } from '../output-form.js';
 import { formatTable } from '../table.js';
 
 const POLL_MS = 1_000;
 
-export async function showSecurity(form: OutputForm, session: AccountSession): Promise<void> {
+export async function showSecurity(form: OutputFormat, session: AccountSession): Promise<void> {
   const { console, nowMs } = session;
   const found = await readNodes(session);
   if (form === 'json' || form === 'yaml') return console.print(await formatDocument(form, recordOf(found)));
@@ -43,8 +43,8 @@ export async function showSecurity(form: OutputForm, session: AccountSession): P
 
 function authoritiesText(authorities: readonly Authority[], now: number): string {
   const rows = authorities.map(({ fingerprint, signs, valid_until }) => [
-    colonsIn(fingerprint),
-    endText(valid_until, now),
+    formatFingerprint(fingerprint),
+    formatRelativeTime(valid_until, now),
     signs === true ? 'yes' : '',
   ]);
   return formatTable(['AUTHORITY (SHA-256)', 'ENDS', 'SIGNS'], rows).join('\n');
@@ -56,7 +56,7 @@ function nodesText(nodes: readonly Node[], now: number): string {
     sanitize(node.hostname ?? node.address ?? ''),
     node.id,
     node.revoked_at === undefined ? (node.connected === true ? 'connected' : 'away') : 'revoked',
-    endText(node.valid_until, now),
+    formatRelativeTime(node.valid_until, now),
   ]);
   return formatTable(['NODE', 'HOST', 'ID', 'STATE', 'CERTIFICATE ENDS'], rows).join('\n');
 }
@@ -67,7 +67,7 @@ function openText({ open_clients = [], open_clients_total: total = open_clients.
     client.address,
     cell(client.encrypted),
     cell(client.authenticated),
-    endText(client.seen_at, now),
+    formatRelativeTime(client.seen_at, now),
     sanitize(client.what),
   ]);
   const head = `${formatCounted(total, 'client')} without TLS or credentials:`;
@@ -75,7 +75,7 @@ function openText({ open_clients = [], open_clients_total: total = open_clients.
 }
 
 /** Formats a hex fingerprint like OpenSSL and browsers: `9F:2B:...`. */
-export function colonsIn(fingerprint: string): string {
+export function formatFingerprint(fingerprint: string): string {
   return (fingerprint.toUpperCase().match(/../g) ?? []).join(':');
 }
 
@@ -107,12 +107,12 @@ export interface RotateOptions {
   readonly distrust?: boolean | undefined;
 }
 
-export async function rotateAuthority(
+export async function rotateClusterCa(
   { distrust, finish, wait }: RotateOptions,
   session: AccountSession,
 ): Promise<void> {
   const { console, nowMs, timeoutMs } = session;
-  const rotated = await askAccounts(
+  const rotated = await callAccountApi(
     { type: 'ROTATE_AUTHORITY', rotate_authority: distrust ? { distrust } : { finish } },
     'nodes',
     'the new authority',
@@ -120,7 +120,7 @@ export async function rotateAuthority(
   );
   if (finish) return console.print('Old authorities count no more\n');
   const { fingerprint: signer = '', vouched } = rotated?.authorities?.[0] ?? {};
-  await console.print(`The cluster has a new authority: ${colonsIn(signer)}\n`);
+  await console.print(`The cluster has a new authority: ${formatFingerprint(signer)}\n`);
   if (!wait) {
     console.hint('Next: mesoctl security show   and when all nodes have it: mesoctl security rotate --finish');
     return undefined;
@@ -159,7 +159,7 @@ export async function revokeNode(options: RevokeOptions, session: AccountSession
   ];
   if (!(await confirm({ text: `Revoke ${reference}?`, items, hasDryRun: false }, options, session))) return 1;
   const call = { type: 'REVOKE_NODE' as const, revoke_node: { node: reference } };
-  await askAccounts(call, 'nodes', `the answer about ${reference}`, session).catch((error: unknown) => {
+  await callAccountApi(call, 'nodes', `the answer about ${reference}`, session).catch((error: unknown) => {
     if (!(error instanceof MesoError) || error.code !== 'NOT_FOUND') throw error;
     const { details, message } = error;
     throw new MesoError('NOT_FOUND', message, { cause: error, details, suggestions: ['mesoctl security show'] });
@@ -169,7 +169,7 @@ export async function revokeNode(options: RevokeOptions, session: AccountSession
 }
 
 async function readNodes(session: AccountSession): Promise<Nodes> {
-  return (await askAccounts({ type: 'LIST_NODES' }, 'nodes', 'the list of nodes', session)) ?? {};
+  return (await callAccountApi({ type: 'LIST_NODES' }, 'nodes', 'the list of nodes', session)) ?? {};
 }
 
 function nameOf({ address, hostname, id }: Node): string {

@@ -1,13 +1,13 @@
 /** Simplifies agents' failure messages for display. */
 
 /** Prefixes that name the failing step or errno rather than the cause. */
-const AROUND = /^Failed to launch container: |\b(?:cannot execute|E[A-Z]{3,}:) /g;
+const NOISE_PREFIXES = /^Failed to launch container: |\b(?:cannot execute|E[A-Z]{3,}:) /g;
 
 /** Reduces a failure message to its cause, such as `./nope: no such file or directory.` */
-export function sentence(text: string): string {
+export function simplifyFailureMessage(text: string): string {
   const plain = text
     .trim()
-    .replaceAll(AROUND, '')
+    .replaceAll(NOISE_PREFIXES, '')
     .replace(/^"([^"]+)":/, '$1:');
   return `${plain.replace(/\.+$/, '')}.`;
 }

@@ -1,13 +1,13 @@
 /** Shared output of `app list` and `job list`: a table, names or records, and a suggested next step. */
-import { type Column, plainContext } from '../../views/facts/field.js';
+import { type Column, plainRowContext } from '../../views/facts/field.js';
 import type { Severity } from '../../views/facts/rows.js';
 import { chooseColumns, type ListFlags } from '../list/list-options.js';
 import { ListTable } from '../list/list-table.js';
-import { formatDocument, type OutputForm, outputFormOf } from '../output-form.js';
+import { formatDocument, type OutputFormat, outputFormatOf } from '../output-form.js';
 import { type ServicesSession, type ServicesSessionFlags, withServices } from './services-session.js';
 
 export type ServicesListFlags = ServicesSessionFlags &
-  Pick<ListFlags, 'json' | 'columns' | 'no-header'> & { readonly output?: Exclude<OutputForm, 'wide'> | undefined };
+  Pick<ListFlags, 'json' | 'columns' | 'no-header'> & { readonly output?: Exclude<OutputFormat, 'wide'> | undefined };
 
 export interface ServicesList<Row> {
   readonly columns: readonly Column<Row>[];
@@ -26,7 +26,7 @@ export function printList<Row extends { readonly severity: Severity }>(
   { ask, columns: known, empty, explain, nameOf, recordOf }: ServicesList<Row>,
   flags: ServicesListFlags,
 ): Promise<void> {
-  const form = outputFormOf(flags);
+  const form = outputFormatOf(flags);
   const columns = chooseColumns(flags.columns, form, known);
   return withServices(flags, async (session) => {
     const { console, nowMs } = session;
@@ -36,7 +36,7 @@ export function printList<Row extends { readonly severity: Severity }>(
     if (form === 'json' || form === 'yaml') return console.print(await formatDocument(form, rows.map(recordOf)));
     if (first === undefined) return console.hint(empty.hint);
     if (form === 'name') return console.print(rows.map((row) => `${nameOf(row)}\n`).join(''));
-    const context = plainContext(nowMs() / 1000);
+    const context = plainRowContext(nowMs() / 1000);
     const available = flags.columns === undefined ? console.columns : undefined;
     const table = new ListTable(rows, context, { columns, available, color: console.color });
     const lines = [...(flags['no-header'] ? [] : [table.header()]), ...rows.map((row) => table.line(row, context))];

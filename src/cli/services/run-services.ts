@@ -1,7 +1,7 @@
 /**
  * Implements `mesoctl services start`: runs the app and job scheduler standalone, instead of as a master's subprocess.
  */
-import { accountName } from '../../base/system/account.js';
+import { currentUserName } from '../../base/system/account.js';
 import { randomUuid } from '../../base/system/random.js';
 import { formatDuration } from '../../base/text/duration.js';
 import { MIN_LAUNCH_TIMEOUT_MS } from '../../daemon/config/services-flags.js';
@@ -9,11 +9,11 @@ import { runDaemon } from '../../daemon/lifecycle/run-daemon.js';
 import { externalIp, isWildcard } from '../../net/ip.js';
 import { startServices } from '../../services/main.js';
 import { createParts } from '../../services/parts.js';
-import { badFlag } from '../bad-flag.js';
-import { durationFrom } from '../client-flags.js';
+import { invalidFlagError } from '../bad-flag.js';
+import { parseDurationFlag } from '../client-flags.js';
 import type { ClusterFlags } from '../context/choose-cluster.js';
-import { reachCluster } from '../context/reach-cluster.js';
-import { endpointOf, type ListenFlags } from '../listen-address.js';
+import { resolveClusterAccess } from '../context/reach-cluster.js';
+import { parseListenEndpoint, type ListenFlags } from '../listen-address.js';
 import { createDaemonLogger } from '../terminal-logger.js';
 
 export interface ServicesFlags extends ClusterFlags, ListenFlags {
@@ -27,11 +27,11 @@ const NOBODY = 'nobody';
 
 /** Runs the scheduler until a signal or a fatal error. */
 export async function runServices(flags: ServicesFlags): Promise<void> {
-  const { ip, port } = endpointOf(flags, 'whoever reaches it could read passwords and tokens on their way');
-  const launchTimeoutMs = durationFrom('--task-launch-timeout', flags['task-launch-timeout']);
+  const { ip, port } = parseListenEndpoint(flags, 'whoever reaches it could read passwords and tokens on their way');
+  const launchTimeoutMs = parseDurationFlag('--task-launch-timeout', flags['task-launch-timeout']);
   if (launchTimeoutMs < MIN_LAUNCH_TIMEOUT_MS)
-    throw badFlag('--task-launch-timeout', `it must be at least ${formatDuration(MIN_LAUNCH_TIMEOUT_MS)}`);
-  const { access, masters } = await reachCluster(flags, process.env);
+    throw invalidFlagError('--task-launch-timeout', `it must be at least ${formatDuration(MIN_LAUNCH_TIMEOUT_MS)}`);
+  const { access, masters } = await resolveClusterAccess(flags, process.env);
   const dnsPort = flags['dns-port'];
   const options = {
     masters,
@@ -43,7 +43,7 @@ export async function runServices(flags: ServicesFlags): Promise<void> {
     hostname: isWildcard(ip) ? externalIp() : ip,
     ownNames: [],
     isSecure: false,
-    user: flags.user ?? (process.geteuid?.() === 0 ? NOBODY : accountName()),
+    user: flags.user ?? (process.geteuid?.() === 0 ? NOBODY : currentUserName()),
     // A random lease holder ID distinguishes several schedulers on one machine.
     holder: randomUuid(),
     delayMs: 0,

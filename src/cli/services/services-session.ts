@@ -3,11 +3,11 @@ import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import { type Address, parseAddresses } from '../../net/address.js';
-import { findServices, lookForServices } from '../../services/client/find-services.js';
+import { findServices, lookUpSchedulerAddress } from '../../services/client/find-services.js';
 import { ServicesClient } from '../../services/client/services-client.js';
 import { MAX_MESSAGE_CHARS } from '../../services/http/change-message.js';
-import { badFlag } from '../bad-flag.js';
-import { type ClusterClient, type Session, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
+import { invalidFlagError } from '../bad-flag.js';
+import { type ClusterClient, type ClusterSession, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
 
 export interface ServicesSessionFlags extends SessionFlags {
   readonly services?: string | undefined;
@@ -17,14 +17,14 @@ export interface ServicesSessionFlags extends SessionFlags {
 export interface ServicesSession {
   readonly services: ServicesClient;
   /** The session with the masters. */
-  readonly cluster: Session<ClusterClient & Pick<OperatorClient, 'why'>>;
-  readonly console: Session['console'];
+  readonly cluster: ClusterSession<ClusterClient & Pick<OperatorClient, 'why'>>;
+  readonly console: ClusterSession['console'];
   readonly nowMs: () => number;
 }
 
 const FIND_MS = 15_000;
 /** Fraction of the lookup timeout spent waiting for a scheduler to appear. It starts a few seconds after its master. */
-const PATIENT_PART = 1 / 4;
+const STARTUP_WAIT_FRACTION = 1 / 4;
 
 /**
  * Calls `run` with a session. Throws BAD_INPUT for invalid flags before anything is sent, and NO_LEADER if no scheduler
@@ -37,16 +37,16 @@ export function withServices<T>(
   const given = addressFrom(flags.services ?? process.env.MESOCTL_SERVICES);
   const { message } = flags;
   if (message !== undefined && message.length > MAX_MESSAGE_CHARS)
-    throw badFlag('--message', `it has ${message.length} letters, and at most ${MAX_MESSAGE_CHARS} are kept`);
+    throw invalidFlagError('--message', `it has ${message.length} letters, and at most ${MAX_MESSAGE_CHARS} are kept`);
   return withSession(flags, async (cluster) => {
     const findMs = Math.min(cluster.timeoutMs, FIND_MS);
     const address =
       given ??
       (await withinTimeout(findMs, 'the address of services', (signal) =>
-        findServices(cluster.client, signal, findMs * PATIENT_PART),
+        findServices(cluster.client, signal, findMs * STARTUP_WAIT_FRACTION),
       ));
     const lookAgain =
-      given === undefined ? (signal: AbortSignal) => lookForServices(cluster.client, signal) : undefined;
+      given === undefined ? (signal: AbortSignal) => lookUpSchedulerAddress(cluster.client, signal) : undefined;
     const waitsForTakeover = given === undefined;
     const services = new ServicesClient({ address, access: cluster.access, message, lookAgain, waitsForTakeover });
     return run({ services, cluster, console: cluster.console, nowMs: cluster.nowMs });
@@ -56,7 +56,7 @@ export function withServices<T>(
 function addressFrom(text: string | undefined): Address | undefined {
   if (text === undefined || text === '') return undefined;
   const addresses = parseAddresses(text);
-  if (isRejection(addresses)) throw badFlag('--services', addresses.message);
+  if (isRejection(addresses)) throw invalidFlagError('--services', addresses.message);
   const [address] = addresses;
   if (address === undefined) throw new MesoError('BAD_INPUT', '--services names no address');
   return address;

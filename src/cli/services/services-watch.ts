@@ -7,19 +7,19 @@
 import { systemRandom } from '../../base/system/random.js';
 import { sharedSignal } from '../../base/system/shared-signal.js';
 import { BackOff, pause } from '../../client/back-off.js';
-import type { ServicesClient, ServicesEvent } from '../../services/client/services-client.js';
+import type { ServicesClient, ServicesStreamEvent } from '../../services/client/services-client.js';
 
 /** Delay that coalesces a burst of events into one fetch. */
-const REST_MS = 50;
+const DEBOUNCE_MS = 50;
 /** Maximum number of concurrent fetches. One command may watch thousands of apps. */
-const MAX_LOOKS = 32;
+const MAX_CONCURRENT_FETCHES = 32;
 const RETRY = { firstMs: 100, maxMs: 2_000 };
 
 export interface ServicesWatchOptions {
   readonly services: Pick<ServicesClient, 'events'>;
   readonly signal: AbortSignal;
   /** Returns the ID of the object that an event concerns, if any. */
-  readonly subjectOf: (event: ServicesEvent) => string | undefined;
+  readonly subjectOf: (event: ServicesStreamEvent) => string | undefined;
 }
 
 export class ServicesWatch {
@@ -31,9 +31,9 @@ export class ServicesWatch {
   #countOfAll = 0;
   readonly #waiters = new Set<() => void>();
   #failure: Error | undefined;
-  #looks = 0;
+  #activeFetches = 0;
   /** Fetches that are waiting for a free slot. */
-  readonly #waitingLooks: (() => void)[] = [];
+  readonly #waitingFetches: (() => void)[] = [];
 
   private constructor(options: ServicesWatchOptions) {
     this.#options = options;
@@ -54,50 +54,50 @@ export class ServicesWatch {
   }
 
   /** Makes `until` refetch the subject although no event has arrived. */
-  lookAgain(subject: string): void {
+  invalidate(subject: string): void {
     this.#counts.set(subject, (this.#counts.get(subject) ?? 0) + 1);
     this.#wake();
   }
 
   /**
-   * Calls `look` now and after each event about `subject`, until `judge` returns a result. Rejects with the signal's
+   * Calls `fetchState` now and after each event about `subject`, until `evaluate` returns a result. Rejects with the signal's
    * reason on abort.
    */
   async until<Seen, Result>(
     subject: string,
-    look: (signal: AbortSignal) => Promise<Seen>,
-    judge: (seen: Seen) => Result | undefined,
+    fetchState: (signal: AbortSignal) => Promise<Seen>,
+    evaluate: (seen: Seen) => Result | undefined,
   ): Promise<Result> {
     for (;;) {
       const count = this.#countOf(subject);
-      const result = judge(await this.#inTurn(() => this.#patiently(look)));
+      const result = evaluate(await this.#withFetchSlot(() => this.#withRetry(fetchState)));
       if (result !== undefined) return result;
       await this.#next(subject, count);
     }
   }
 
-  async #inTurn<Seen>(look: () => Promise<Seen>): Promise<Seen> {
-    if (this.#looks < MAX_LOOKS) this.#looks += 1;
-    else await new Promise<void>((resolve) => this.#waitingLooks.push(resolve));
+  async #withFetchSlot<Seen>(fetchState: () => Promise<Seen>): Promise<Seen> {
+    if (this.#activeFetches < MAX_CONCURRENT_FETCHES) this.#activeFetches += 1;
+    else await new Promise<void>((resolve) => this.#waitingFetches.push(resolve));
     try {
-      return await look();
+      return await fetchState();
     } finally {
-      const next = this.#waitingLooks.shift();
-      if (next === undefined) this.#looks -= 1;
+      const next = this.#waitingFetches.shift();
+      if (next === undefined) this.#activeFetches -= 1;
       else next();
     }
   }
 
   /** Retries transient errors with backoff, because a scheduler failover takes a moment. */
-  async #patiently<Seen>(look: (signal: AbortSignal) => Promise<Seen>): Promise<Seen> {
+  async #withRetry<Seen>(fetchState: (signal: AbortSignal) => Promise<Seen>): Promise<Seen> {
     const retry = new BackOff(RETRY, systemRandom);
     for (;;) {
       this.#signal.throwIfAborted();
       try {
-        return await look(this.#signal);
+        return await fetchState(this.#signal);
       } catch (error) {
         this.#signal.throwIfAborted();
-        if (!isPassing(error)) throw error;
+        if (!isTransient(error)) throw error;
         await pause(retry.nextMs(), this.#signal);
       }
     }
@@ -113,7 +113,7 @@ export class ServicesWatch {
       this.#signal.throwIfAborted();
       await new Promise<void>((resolve) => this.#waiters.add(resolve));
     }
-    await pause(REST_MS, this.#signal);
+    await pause(DEBOUNCE_MS, this.#signal);
   }
 
   #wake(): void {
@@ -141,7 +141,7 @@ export class ServicesWatch {
       } catch (error) {
         if (this.#signal.aborted) break;
         if (!isOpen) throw error;
-        if (!isPassing(error)) {
+        if (!isTransient(error)) {
           this.#failure = error instanceof Error ? error : new Error(String(error));
           this.#wake();
           return;
@@ -152,7 +152,7 @@ export class ServicesWatch {
     if (!isOpen) this.#signal.throwIfAborted();
   }
 
-  #take(event: ServicesEvent): void {
+  #take(event: ServicesStreamEvent): void {
     const subject = this.#options.subjectOf(event);
     if (subject !== undefined) this.#counts.set(subject, (this.#counts.get(subject) ?? 0) + 1);
     else if (event.type.startsWith('deployment_')) this.#countOfAll += 1;
@@ -161,7 +161,7 @@ export class ServicesWatch {
   }
 }
 
-function isPassing(error: unknown): boolean {
+function isTransient(error: unknown): boolean {
   const { code } = error as { readonly code?: unknown };
   return code === 'NO_LEADER' || code === 'CONNECTION_LOST' || code === 'OVERLOADED';
 }

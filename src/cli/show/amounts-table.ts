@@ -6,20 +6,20 @@ import { RESOURCE_KINDS } from '../../views/facts/amounts.js';
 import type { Amounts } from '../../wire/gen/mesoctl-api.js';
 import { formatTable } from '../table.js';
 
-export interface Way {
+export interface AmountsColumn {
   readonly title: string;
   readonly amounts: Amounts | undefined;
 }
 
 /** Returns the table's lines, omitting resources that are zero in every column. */
-export function amountsTable(ways: readonly Way[]): readonly string[] {
-  const kinds = RESOURCE_KINDS.filter(({ name }) => ways.some(({ amounts }) => (amounts?.[name] ?? 0) > 0));
+export function amountsTable(columns: readonly AmountsColumn[]): readonly string[] {
+  const kinds = RESOURCE_KINDS.filter(({ name }) => columns.some(({ amounts }) => (amounts?.[name] ?? 0) > 0));
   if (kinds.length === 0) return [];
   return formatTable(
-    ['', ...ways.map(({ title }) => ({ head: title, align: 'right' as const }))],
+    ['', ...columns.map(({ title }) => ({ head: title, align: 'right' as const }))],
     kinds.map(({ heading, name, format }) => [
       heading,
-      ...ways.map(({ amounts }) => (amounts === undefined ? '-' : format(amounts[name] ?? 0))),
+      ...columns.map(({ amounts }) => (amounts === undefined ? '-' : format(amounts[name] ?? 0))),
     ]),
   );
 }

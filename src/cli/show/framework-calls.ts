@@ -11,17 +11,17 @@ import {
   shortId,
 } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import { callReasons, callSubjectText } from '../../views/facts/call-text.js';
-import { FRAMEWORK_CALLS_JSON, type KnownCalls } from '../../views/facts/framework-calls.js';
+import { callRejectionReasons, callSubjectText } from '../../views/facts/call-text.js';
+import { FRAMEWORK_CALLS_JSON, type FrameworkCallHistory } from '../../views/facts/framework-calls.js';
 import type { FrameworkMatch } from '../../views/facts/framework-detail.js';
-import { recordOf } from '../../views/facts/json.js';
-import { cutEnd, sanitize, widthOf } from '../../views/text/width.js';
+import { toJsonRecord } from '../../views/facts/json.js';
+import { truncateEnd, sanitize, displayWidth } from '../../views/text/width.js';
 import { wrapWords } from '../../views/tui/screens/wrap.js';
 import type { Response_FrameworkCalls, Response_SchedulerCall } from '../../wire/gen/mesoctl-api.js';
 import type { FrameworkID } from '../../wire/gen/mesos.js';
 import { FRAMEWORK_REFERENCE } from '../cluster/find-one.js';
 import { formatTable } from '../table.js';
-import { type ShowContext, type ShowFlags, type Shown, showOne } from './show-one.js';
+import { type ShowContext, type ShowFlags, type ShowOutput, showOne } from './show-one.js';
 
 const WIDTH = 80;
 const DAY = 86_400;
@@ -30,13 +30,13 @@ const HEADS = ['TIME', 'CALL', { head: 'COUNT', align: 'right' }, 'OUTCOME', 'AB
 export function showFrameworkCalls(reference: string, flags: ShowFlags): Promise<void> {
   return showOne(FRAMEWORK_REFERENCE, reference, flags, async (match, context) => {
     const { framework } = match as FrameworkMatch;
-    const answer = await callsOf(framework.framework_id, context);
+    const answer = await fetchFrameworkCalls(framework.framework_id, context);
     return describeFrameworkCalls({ framework, answer }, context.now, flags.output === 'wide');
   });
 }
 
 /** Fetches a framework's recent calls. Throws PROTOCOL, naming the master's version, if the master is too old. */
-export async function callsOf(
+export async function fetchFrameworkCalls(
   frameworkId: FrameworkID,
   { session: { client }, signal }: Pick<ShowContext, 'session' | 'signal'>,
 ): Promise<Response_FrameworkCalls> {
@@ -55,17 +55,17 @@ export async function callsOf(
 }
 
 /** Builds the output. `isWide` prints each call on one untruncated line. */
-export function describeFrameworkCalls(known: KnownCalls, now: number, isWide: boolean): Shown {
+export function describeFrameworkCalls(known: FrameworkCallHistory, now: number, isWide: boolean): ShowOutput {
   const id = known.framework.framework_id.value;
   return {
     id,
-    record: () => recordOf(FRAMEWORK_CALLS_JSON, known),
+    record: () => toJsonRecord(FRAMEWORK_CALLS_JSON, known),
     text: () => `${[...headLines(known, now), ...callLines(known.answer, now, isWide)].join('\n')}\n`,
     next: [sh`mesoctl framework show ${id}`, sh`mesoctl task list --filter framework_id==${id}`],
   };
 }
 
-function headLines({ framework, answer }: KnownCalls, now: number): readonly string[] {
+function headLines({ framework, answer }: FrameworkCallHistory, now: number): readonly string[] {
   const name = sanitize(framework.name ?? framework.framework_id.value);
   const count = Number(answer.total);
   const calls = count === 0 ? 'no calls' : formatCounted(count, 'call');
@@ -81,28 +81,28 @@ function callLines({ calls = [] }: Response_FrameworkCalls, now: number, isWide:
 function wideLines(calls: readonly Response_SchedulerCall[]): readonly string[] {
   const rows = calls.map((call) => [
     formatTime(call.time),
-    ...factsOf(call),
+    ...cellsOf(call),
     callSubjectText(call, (id) => id),
-    callReasons(call).join('; '),
+    callRejectionReasons(call).join('; '),
   ]);
   return formatTable([...HEADS, 'WHY'], rows);
 }
 
-function factsOf({ type, count, outcome }: Response_SchedulerCall): readonly string[] {
+function cellsOf({ type, count, outcome }: Response_SchedulerCall): readonly string[] {
   return [type, formatCount(Number(count)), outcome];
 }
 
 /** Formats calls with their reasons on the following lines, indented to the CALL column. */
 function narrowLines(calls: readonly Response_SchedulerCall[], now: number): readonly string[] {
-  const rows = calls.map((call) => [timeText(call.time, now), ...factsOf(call), callSubjectText(call, shortId)]);
+  const rows = calls.map((call) => [timeText(call.time, now), ...cellsOf(call), callSubjectText(call, shortId)]);
   const [head = '', ...lines] = formatTable(HEADS, rows);
   const indent = ' '.repeat(Math.max(0, head.indexOf('CALL')));
   return [
     head,
     ...lines.flatMap((line, i) => [
-      cutEnd(line, WIDTH),
-      ...callReasons(calls[i] as Response_SchedulerCall).flatMap((reason) =>
-        wrapWords(reason, WIDTH - widthOf(indent)).map((piece) => indent + piece),
+      truncateEnd(line, WIDTH),
+      ...callRejectionReasons(calls[i] as Response_SchedulerCall).flatMap((reason) =>
+        wrapWords(reason, WIDTH - displayWidth(indent)).map((piece) => indent + piece),
       ),
     ]),
   ];

@@ -1,23 +1,23 @@
 /** Queries an agent for the container networks that it provides, which the master does not know. */
-import { openAgent } from '../../client/agent-place.js';
+import { createAgentClient } from '../../client/agent-place.js';
 import { DEFAULT_AGENT_PORT } from '../../net/address.js';
 import type { AgentMatch } from '../../views/facts/agent-detail.js';
 import type * as extension from '../../wire/gen/mesoctl-agent.js';
-import type { Session } from '../cluster/session.js';
+import type { ClusterSession } from '../cluster/session.js';
 
-const PATIENCE_MS = 1_000;
+const TIMEOUT_MS = 1_000;
 
 /** Returns an empty list if the agent does not respond quickly or is too old to support the call. */
 export async function findOfferedNetworks(
   { agent: { agent_id, ip, port = DEFAULT_AGENT_PORT, state } }: AgentMatch,
-  cluster: Session['client'],
+  cluster: ClusterSession['client'],
   signal: AbortSignal,
 ): Promise<readonly extension.Network[]> {
   if (ip === undefined || state === 'UNREACHABLE' || state === 'RECOVERED') return [];
-  const client = openAgent(cluster, { agentId: agent_id.value, host: ip, port }, { timeoutMs: PATIENCE_MS });
+  const client = createAgentClient(cluster, { agentId: agent_id.value, host: ip, port }, { timeoutMs: TIMEOUT_MS });
   try {
-    const patience = AbortSignal.any([signal, AbortSignal.timeout(PATIENCE_MS)]);
-    return (await client.callExtension({ type: 'LIST_NETWORKS' }, patience)).networks ?? [];
+    const deadline = AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]);
+    return (await client.callExtension({ type: 'LIST_NETWORKS' }, deadline)).networks ?? [];
   } catch {
     return [];
   } finally {

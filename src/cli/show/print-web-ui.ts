@@ -1,10 +1,10 @@
 /** Implements `mesoctl ui`: prints the URL of the web UI. */
 import type { OperatorClient } from '../../client/operator-client.js';
-import { type Session, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
-import { formatDocument, outputFormOf } from '../output-form.js';
+import { type ClusterSession, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
+import { formatDocument, outputFormatOf } from '../output-form.js';
 
-type FormFlags = Parameters<typeof outputFormOf>[0];
-type UiSession = Pick<Session<Pick<OperatorClient, 'findWebUi'>>, 'client' | 'console' | 'timeoutMs'>;
+type FormFlags = Parameters<typeof outputFormatOf>[0];
+type UiSession = Pick<ClusterSession<Pick<OperatorClient, 'findWebUi'>>, 'client' | 'console' | 'timeoutMs'>;
 
 export function findWebUi(flags: SessionFlags & FormFlags): Promise<void> {
   return withSession(flags, (session) => printWebUi(flags, session));
@@ -14,7 +14,7 @@ export async function printWebUi(flags: FormFlags, { client, console, timeoutMs 
   const { expiresAt, url } = await withinTimeout(timeoutMs, 'the address of the web UI', (signal) =>
     client.findWebUi({ signal }),
   );
-  const form = outputFormOf(flags);
+  const form = outputFormatOf(flags);
   if (form === 'json' || form === 'yaml') {
     const expires_at = expiresAt === undefined ? null : new Date(expiresAt * 1000).toISOString();
     return console.print(await formatDocument(form, { url, expires_at }));

@@ -10,35 +10,35 @@ import {
   agentRow,
   capabilityNames,
 } from '../../views/facts/agent-detail.js';
-import { amountsInWords, freeOf } from '../../views/facts/amounts.js';
-import { agentStateName, standingText } from '../../views/facts/health.js';
+import { formatAmountList, freeAmounts } from '../../views/facts/amounts.js';
+import { agentStateName, formatStateWithCause } from '../../views/facts/health.js';
 import { sanitize } from '../../views/text/width.js';
 import { AGENT_REFERENCE } from '../cluster/find-one.js';
 import { formatTable } from '../table.js';
 import { amountsTable } from './amounts-table.js';
-import { type Fact, formatFacts, type Section } from './facts.js';
+import { type DetailField, formatDetailFields, type DetailSection } from './facts.js';
 import { findOfferedNetworks } from './offered-networks.js';
-import { type ShowFlags, type Shown, showOne } from './show-one.js';
-import { findStandalone } from './standalone-containers.js';
+import { type ShowFlags, type ShowOutput, showOne } from './show-one.js';
+import { fetchStandaloneContainers } from './standalone-containers.js';
 
 export function showAgent(reference: string, flags: ShowFlags): Promise<void> {
   return showOne(AGENT_REFERENCE, reference, flags, async (match, { now, session, signal }) => {
     const agent = match as AgentMatch;
     const [containers, networks] = await Promise.all([
-      findStandalone(agent, session.client, signal),
+      fetchStandaloneContainers(agent, session.client, signal),
       findOfferedNetworks(agent, session.client, signal),
     ]);
     return describeAgent({ ...agent, containers, networks }, now);
   });
 }
 
-export function describeAgent(match: AgentMatch, now: number): Shown {
+export function describeAgent(match: AgentMatch, now: number): ShowOutput {
   const id = match.agent.agent_id.value;
   return {
     id,
     record: () => agentDetailRecord(match),
     text: () =>
-      formatFacts(headlineOf(match, now), factsOf(match, now), [
+      formatDetailFields(headlineOf(match, now), fieldsOf(match, now), [
         resourceSection(match),
         roleSection(match),
         networkSection(match),
@@ -50,10 +50,10 @@ export function describeAgent(match: AgentMatch, now: number): Shown {
 
 function headlineOf({ agent }: AgentMatch, now: number): string {
   const cause = agent.full ?? agentRow(agent).note;
-  return `${agent.hostname ?? agent.agent_id.value} ${standingText(agentStateName(agent), agent.since, now, cause)}`;
+  return `${agent.hostname ?? agent.agent_id.value} ${formatStateWithCause(agentStateName(agent), agent.since, now, cause)}`;
 }
 
-function factsOf({ agent, agent_detail }: AgentMatch, now: number): readonly Fact[] {
+function fieldsOf({ agent, agent_detail }: AgentMatch, now: number): readonly DetailField[] {
   return [
     ['ID', agent.agent_id.value],
     ['HOST', agent.hostname],
@@ -70,7 +70,7 @@ function factsOf({ agent, agent_detail }: AgentMatch, now: number): readonly Fac
   ];
 }
 
-function resourceSection({ agent }: AgentMatch): Section {
+function resourceSection({ agent }: AgentMatch): DetailSection {
   const { total, reserved, revocable, usage } = agent;
   const lines =
     total === undefined
@@ -80,7 +80,7 @@ function resourceSection({ agent }: AgentMatch): Section {
           { title: 'ALLOCATED', amounts: usage?.allocated ?? {} },
           { title: 'OFFERED', amounts: usage?.offered ?? {} },
           ...(usage?.others === undefined ? [] : [{ title: 'OTHERS', amounts: usage.others }]),
-          { title: 'FREE', amounts: freeOf(total, usage?.allocated, usage?.offered, usage?.others) },
+          { title: 'FREE', amounts: freeAmounts(total, usage?.allocated, usage?.offered, usage?.others) },
           { title: 'RESERVED', amounts: reserved ?? {} },
           ...(revocable === undefined ? [] : [{ title: 'REVOCABLE', amounts: revocable }]),
         ]);
@@ -90,18 +90,18 @@ function resourceSection({ agent }: AgentMatch): Section {
   return { title: `RESOURCES (${parts} part of ${whole})`, lines };
 }
 
-function roleSection(match: AgentMatch): Section {
+function roleSection(match: AgentMatch): DetailSection {
   const rows = agentRoles(match).map(({ role, reserved, allocated, offered }) => [
     sanitize(role),
-    amountsInWords(reserved),
-    amountsInWords(allocated),
-    amountsInWords(offered),
+    formatAmountList(reserved),
+    formatAmountList(allocated),
+    formatAmountList(offered),
   ]);
   const lines = rows.length === 0 ? [] : formatTable(['ROLE', 'RESERVED', 'ALLOCATED', 'OFFERED'], rows);
   return { title: 'ROLES', lines };
 }
 
-function networkSection({ networks = [] }: AgentMatch): Section {
+function networkSection({ networks = [] }: AgentMatch): DetailSection {
   const rows = networks.map(({ kind, name, problem }) => [
     name === undefined ? '-' : sanitize(name),
     kind,
@@ -111,11 +111,11 @@ function networkSection({ networks = [] }: AgentMatch): Section {
   return { title: 'NETWORKS that tasks can have', lines };
 }
 
-function containerSection({ containers = [] }: AgentMatch): Section {
+function containerSection({ containers = [] }: AgentMatch): DetailSection {
   const rows = containers.map(({ id, memMb, pid }) => [
     sanitize(id),
     pid === undefined ? '-' : String(pid),
-    memMb === undefined ? '-' : amountsInWords({ mem_mb: memMb }),
+    memMb === undefined ? '-' : formatAmountList({ mem_mb: memMb }),
   ]);
   const lines = rows.length === 0 ? [] : formatTable(['ID', 'PID', 'USES'], rows);
   return { title: 'CONTAINERS of no framework', lines };

@@ -10,20 +10,20 @@ import {
 } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { capabilityNames } from '../../views/facts/agent-detail.js';
-import { amountsInWords } from '../../views/facts/amounts.js';
+import { formatAmountList } from '../../views/facts/amounts.js';
 import { type FrameworkMatch, frameworkDetailRecord, frameworkRow } from '../../views/facts/framework-detail.js';
-import { standingText } from '../../views/facts/health.js';
-import { taskStateWord } from '../../views/facts/task.js';
+import { formatStateWithCause } from '../../views/facts/health.js';
+import { taskStateLabel } from '../../views/facts/task.js';
 import { sanitize } from '../../views/text/width.js';
 import type { Framework, Response_Match } from '../../wire/gen/mesoctl-api.js';
 import { FRAMEWORK_REFERENCE } from '../cluster/find-one.js';
 import { formatTable } from '../table.js';
-import { type Fact, formatFacts, type Section } from './facts.js';
-import { type ShowContext, type ShowFlags, type Shown, showOne } from './show-one.js';
+import { type DetailField, formatDetailFields, type DetailSection } from './facts.js';
+import { type ShowContext, type ShowFlags, type ShowOutput, showOne } from './show-one.js';
 import { labelsOf } from './show-task.js';
 
 /** The task and offer data that `framework show` displays. */
-export interface FrameworkHoldings {
+export interface FrameworkTasksAndOffers {
   /** The newest tasks, live ones first. */
   readonly tasks: readonly Response_Match[];
   /** Number of live tasks plus retained completed tasks. */
@@ -32,21 +32,21 @@ export interface FrameworkHoldings {
 }
 
 const TASKS_SHOWN = 10;
-const OFFERS_ASKED = 100;
+const MAX_OFFERS = 100;
 
 export function showFramework(reference: string, flags: ShowFlags): Promise<void> {
   return showOne(FRAMEWORK_REFERENCE, reference, flags, async (match, context) =>
-    describeFramework(match as FrameworkMatch, await holdingsOf(match as FrameworkMatch, context), context.now),
+    describeFramework(match as FrameworkMatch, await fetchTasksAndOffers(match as FrameworkMatch, context), context.now),
   );
 }
 
-async function holdingsOf({ framework }: FrameworkMatch, context: ShowContext): Promise<FrameworkHoldings> {
+async function fetchTasksAndOffers({ framework }: FrameworkMatch, context: ShowContext): Promise<FrameworkTasksAndOffers> {
   const { client } = context.session;
   const scope = { reference: '', framework_id: framework.framework_id };
   const { signal } = context;
   const [tasks, offers] = await Promise.all([
     client.find({ kind: 'TASKS', limit: TASKS_SHOWN, ...scope }, { signal }),
-    client.find({ kind: 'OFFERS', limit: OFFERS_ASKED, ...scope }, { signal }),
+    client.find({ kind: 'OFFERS', limit: MAX_OFFERS, ...scope }, { signal }),
   ]);
   const made = (offers.matches ?? []).flatMap(({ offer }) => (offer === undefined ? [] : [offer.made_at]));
   return {
@@ -56,12 +56,12 @@ async function holdingsOf({ framework }: FrameworkMatch, context: ShowContext): 
   };
 }
 
-export function describeFramework(match: FrameworkMatch, holdings: FrameworkHoldings, now: number): Shown {
+export function describeFramework(match: FrameworkMatch, related: FrameworkTasksAndOffers, now: number): ShowOutput {
   const id = match.framework.framework_id.value;
   return {
     id,
-    record: () => frameworkDetailRecord(match, holdings.oldestOfferAt),
-    text: () => formatFacts(headlineOf(match, now), factsOf(match, holdings, now), [taskSection(holdings, now)]),
+    record: () => frameworkDetailRecord(match, related.oldestOfferAt),
+    text: () => formatDetailFields(headlineOf(match, now), fieldsOf(match, related, now), [taskSection(related, now)]),
     next: [
       sh`mesoctl task list --filter framework_id==${id}`,
       ...(match.framework.state === 'COMPLETED' ? [] : [sh`mesoctl framework teardown ${id}`]),
@@ -72,10 +72,10 @@ export function describeFramework(match: FrameworkMatch, holdings: FrameworkHold
 function headlineOf({ framework }: FrameworkMatch, now: number): string {
   const { note } = frameworkRow(framework, undefined);
   const name = framework.name ?? framework.framework_id.value;
-  return `${name} ${standingText(framework.state, framework.since, now, note)}`;
+  return `${name} ${formatStateWithCause(framework.state, framework.since, now, note)}`;
 }
 
-function factsOf(match: FrameworkMatch, { oldestOfferAt }: FrameworkHoldings, now: number): readonly Fact[] {
+function fieldsOf(match: FrameworkMatch, { oldestOfferAt }: FrameworkTasksAndOffers, now: number): readonly DetailField[] {
   const { framework, framework_detail } = match;
   const { usage } = framework;
   const info = framework_detail?.framework_info;
@@ -94,7 +94,7 @@ function factsOf(match: FrameworkMatch, { oldestOfferAt }: FrameworkHoldings, no
     ['DRIVER', framework.driver && `the old one (libprocess), at ${framework.driver}`],
     ['WEB', framework.webui_url],
     ['TASKS', `${formatCount(usage?.tasks ?? 0)} live, ${formatCount(Number(usage?.tasks_failed ?? 0))} failed so far`],
-    ['ALLOCATED', amountsInWords(usage?.allocated)],
+    ['ALLOCATED', formatAmountList(usage?.allocated)],
     ['SHARE', formatShare(usage?.dominant_share ?? 0)],
     ['OFFERS', offersText(framework, oldestOfferAt, now)],
     ['CAPABILITIES', capabilityNames(info?.capabilities).join(', ')],
@@ -112,18 +112,18 @@ function offersText({ usage }: Framework, oldestOfferAt: number | undefined, now
   const sent = Number(usage?.offers_sent ?? 0);
   const part = (count: number | bigint | undefined) => formatPercent(Number(count ?? 0), sent);
   const held = `${formatCount(usage?.offers ?? 0)} held`;
-  const what = (usage?.offers ?? 0) === 0 ? '' : ` (${amountsInWords(usage?.offered)})`;
+  const what = (usage?.offers ?? 0) === 0 ? '' : ` (${formatAmountList(usage?.offered)})`;
   const oldest = oldestOfferAt === undefined ? '' : `, oldest ${formatAgeOf(oldestOfferAt, now)}`;
   const parts =
     sent === 0 ? '' : `, ${part(usage?.offers_accepted)} accepted, ${part(usage?.offers_declined)} declined`;
   return `${held}${what}${oldest}; ${formatCount(sent)} sent${parts}`;
 }
 
-function taskSection({ tasks, taskTotal }: FrameworkHoldings, now: number): Section {
+function taskSection({ tasks, taskTotal }: FrameworkTasksAndOffers, now: number): DetailSection {
   if (tasks.length === 0) return { title: 'TASKS', lines: [] };
   const rows = tasks.map(({ task, agent }) => [
     sanitize(task?.task_id.value ?? ''),
-    task === undefined ? '' : taskStateWord(task.state),
+    task === undefined ? '' : taskStateLabel(task.state),
     formatAgeOf(task?.since, now),
     sanitize(agent?.hostname ?? ''),
   ]);

@@ -7,19 +7,19 @@ import type { ClusterModel } from '../../views/model/cluster-model.js';
 import { stateCounts } from '../../views/plain/state-counts.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import { loadModel } from '../cluster/load-model.js';
-import { type Session, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
+import { type ClusterSession, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
 import type { MastersSession } from '../master/masters-session.js';
-import { type OutputForm, outputFormOf } from '../output-form.js';
+import { type OutputFormat, outputFormatOf } from '../output-form.js';
 import { amountsTable } from './amounts-table.js';
-import { type Fact, formatFacts } from './facts.js';
-import { printShown, type Shown } from './show-one.js';
+import { type DetailField, formatDetailFields } from './facts.js';
+import { printShowOutput, type ShowOutput } from './show-one.js';
 
 export interface MasterFlags extends SessionFlags {
-  readonly output?: Exclude<OutputForm, 'wide'> | undefined;
+  readonly output?: Exclude<OutputFormat, 'wide'> | undefined;
   readonly json: boolean;
 }
 
-export interface MasterFacts {
+export interface MasterDetails {
   readonly model: ClusterModel;
   /** Number of open operator event streams, excluding this command's. Undefined if the master does not report it. */
   readonly subscribers: number | undefined;
@@ -35,10 +35,10 @@ const SUBSCRIBER_METRICS: ReadonlySet<string> = new Set([
   'master/extension_event_stream_subscribers',
 ]);
 
-const UNTOLD: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>(['NOT_FOUND', 'NOT_ALLOWED', 'PROTOCOL']);
+const UNAVAILABLE_CODES: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>(['NOT_FOUND', 'NOT_ALLOWED', 'PROTOCOL']);
 
 export function showMaster(flags: MasterFlags): Promise<void> {
-  const form = outputFormOf(flags);
+  const form = outputFormatOf(flags);
   return withSession(flags, async (session) => {
     const model = await loadModel(session, [], 'the state of the cluster');
     const subscribers = await countSubscribers(session);
@@ -46,12 +46,12 @@ export function showMaster(flags: MasterFlags): Promise<void> {
     const address = master === undefined ? '' : formatAddress(master);
     const member = await findMember(session);
     const shown = describeMaster({ model, subscribers, address, member }, model.masterTime(session.nowMs()));
-    await printShown(shown, form, session);
+    await printShowOutput(shown, form, session);
   });
 }
 
-function countSubscribers({ client, timeoutMs }: Session): Promise<number | undefined> {
-  return orUntold(async () => {
+function countSubscribers({ client, timeoutMs }: ClusterSession): Promise<number | undefined> {
+  return ifAvailable(async () => {
     const { get_metrics } = await withinTimeout(timeoutMs, 'the metrics of the master', (signal) =>
       client.call({ type: 'GET_METRICS', get_metrics: {} }, { signal }),
     );
@@ -61,48 +61,48 @@ function countSubscribers({ client, timeoutMs }: Session): Promise<number | unde
 }
 
 function findMember({ client, timeoutMs }: MastersSession): Promise<api.Response_Member | undefined> {
-  return orUntold(async () => {
+  return ifAvailable(async () => {
     const { members } = await withinTimeout(timeoutMs, 'the list of masters', (signal) => client.members({ signal }));
     return members.members?.find(({ leader }) => leader);
   });
 }
 
 /** Returns undefined if the master denies or does not support the request, so that the other fields are still shown. */
-async function orUntold<T>(ask: () => Promise<T>): Promise<T | undefined> {
+async function ifAvailable<T>(request: () => Promise<T>): Promise<T | undefined> {
   try {
-    return await ask();
+    return await request();
   } catch (error) {
-    if (error instanceof MesoError && UNTOLD.has(error.code)) return undefined;
+    if (error instanceof MesoError && UNAVAILABLE_CODES.has(error.code)) return undefined;
     throw error;
   }
 }
 
-export function describeMaster(facts: MasterFacts, now: number): Shown {
-  const { cluster } = facts.model;
+export function describeMaster(details: MasterDetails, now: number): ShowOutput {
+  const { cluster } = details.model;
   return {
     id: cluster.info?.master_info.id ?? cluster.leader,
-    record: () => recordOf(facts),
+    record: () => recordOf(details),
     text: () =>
-      formatFacts(`${cluster.name} is led by ${leaderOf(facts)}, term ${cluster.term}`, factsOf(facts, now), [
-        { title: 'RESOURCES', lines: resourceLines(facts.model) },
+      formatDetailFields(`${cluster.name} is led by ${leaderOf(details)}, term ${cluster.term}`, fieldsOf(details, now), [
+        { title: 'RESOURCES', lines: resourceLines(details.model) },
       ]),
     next: ['mesoctl agent list', 'mesoctl task list', 'mesoctl top'],
   };
 }
 
-function leaderOf({ model, address }: MasterFacts): string {
+function leaderOf({ model, address }: MasterDetails): string {
   return model.cluster.leader === '' ? address : model.cluster.leader;
 }
 
-function factsOf(facts: MasterFacts, now: number): readonly Fact[] {
-  const { model, subscribers, member } = facts;
+function fieldsOf(details: MasterDetails, now: number): readonly DetailField[] {
+  const { model, subscribers, member } = details;
   const { cluster, totals } = model;
   const { info } = cluster;
   return [
     ['CLUSTER', cluster.name],
     ['SHOWN', cluster.sight === '' ? undefined : `${cluster.sight}, and all agents`],
     ['CLUSTER ID', info?.cluster_id],
-    ['LEADER', leaderOf(facts)],
+    ['LEADER', leaderOf(details)],
     ['MASTER', member?.name],
     ['MASTER ID', member?.id],
     ['MESOS ID', info?.master_info.id],
@@ -136,14 +136,14 @@ function resourceLines({ cluster, totals }: ClusterModel): readonly string[] {
 }
 
 /** Returns the output that docs/schemas/master-show.json specifies. */
-function recordOf(facts: MasterFacts): object {
-  const { cluster, totals } = facts.model;
+function recordOf(details: MasterDetails): object {
+  const { cluster, totals } = details.model;
   const { info } = cluster;
   return {
-    leader: leaderOf(facts),
+    leader: leaderOf(details),
     master_id: info?.master_info.id ?? null,
-    member_id: facts.member?.id ?? null,
-    member_name: facts.member?.name ?? null,
+    member_id: details.member?.id ?? null,
+    member_name: details.member?.name ?? null,
     hostname: info?.master_info.hostname ?? null,
     cluster_name: cluster.name,
     cluster_id: info?.cluster_id ?? null,
@@ -157,7 +157,7 @@ function recordOf(facts: MasterFacts): object {
     tasks: { total: totals.taskCount, by_state: byState(totals.tasks) },
     offers: totals.offerCount,
     roles: totals.roleCount,
-    subscribers: facts.subscribers ?? null,
+    subscribers: details.subscribers ?? null,
     allocated: amountsRecord(totals.allocated),
     offered: amountsRecord(totals.offered),
     others: amountsRecord(totals.others),

@@ -1,19 +1,19 @@
 /** Shared implementation of `NOUN show ID`: resolves one object and prints it in the requested format. */
 import type { Response_Match } from '../../wire/gen/mesoctl-api.js';
-import { FRAMEWORK_REFERENCE, findOne, type ReferenceKind } from '../cluster/find-one.js';
-import { type Session, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
-import { formatDocument, type OutputForm, outputFormOf } from '../output-form.js';
+import { FRAMEWORK_REFERENCE, resolveReference, type ReferenceKind } from '../cluster/find-one.js';
+import { type ClusterSession, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
+import { formatDocument, type OutputFormat, outputFormatOf } from '../output-form.js';
 import { findTask } from '../task/find-task.js';
 
 export interface ShowFlags extends SessionFlags {
-  readonly output?: OutputForm | undefined;
+  readonly output?: OutputFormat | undefined;
   readonly json: boolean;
   /** Restricts a task lookup to this framework. */
   readonly framework?: string | undefined;
 }
 
 /** The output of a `show` command. Only the requested format is computed. */
-export interface Shown {
+export interface ShowOutput {
   readonly id: string;
   record(): object;
   text(): string;
@@ -22,7 +22,7 @@ export interface Shown {
 }
 
 export interface ShowContext {
-  readonly session: Session;
+  readonly session: ClusterSession;
   readonly signal: AbortSignal;
   /** The current time in Unix seconds. */
   readonly now: number;
@@ -32,33 +32,33 @@ export function showOne(
   of: ReferenceKind,
   reference: string,
   flags: ShowFlags,
-  describe: (match: Response_Match, context: ShowContext) => Promise<Shown> | Shown,
+  describe: (match: Response_Match, context: ShowContext) => Promise<ShowOutput> | ShowOutput,
 ): Promise<void> {
-  const form = outputFormOf(flags);
+  const form = outputFormatOf(flags);
   return withSession(flags, async (session) => {
     const shown = await withinTimeout(session.timeoutMs, `the ${of.one}`, async (signal) => {
       const frameworkId = await frameworkIdOf(session, flags.framework, signal);
       const options = { signal, frameworkId };
       const match = await (of.kind === 'TASKS'
         ? findTask(session, reference, options)
-        : findOne(session.client, of, reference, options));
+        : resolveReference(session.client, of, reference, options));
       return describe(match, { session, signal, now: session.nowMs() / 1000 });
     });
-    await printShown(shown, form, session);
+    await printShowOutput(shown, form, session);
   });
 }
 
 /** The full id of the framework that `--framework` names. */
 export async function frameworkIdOf(
-  { client }: Pick<Session, 'client'>,
+  { client }: Pick<ClusterSession, 'client'>,
   reference: string | undefined,
   signal: AbortSignal,
 ): Promise<string | undefined> {
   if (reference === undefined) return undefined;
-  return (await findOne(client, FRAMEWORK_REFERENCE, reference, { signal })).framework?.framework_id.value;
+  return (await resolveReference(client, FRAMEWORK_REFERENCE, reference, { signal })).framework?.framework_id.value;
 }
 
-export async function printShown(shown: Shown, form: OutputForm, { console }: Session): Promise<void> {
+export async function printShowOutput(shown: ShowOutput, form: OutputFormat, { console }: ClusterSession): Promise<void> {
   if (form === 'json' || form === 'yaml') await console.print(await formatDocument(form, shown.record()));
   else if (form === 'name') await console.print(`${shown.id}\n`);
   else {

@@ -2,14 +2,14 @@
 
 import { formatAgeOf, formatSpan, formatTime, formatTimeAndAge } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import { amountsInWords } from '../../views/facts/amounts.js';
-import { portsAtAddress, publishedText, taskStateWord } from '../../views/facts/task.js';
-import { checkText, healthText } from '../../views/facts/task-checks.js';
+import { formatAmountList } from '../../views/facts/amounts.js';
+import { portsAtAddress, publishedPortsText, taskStateLabel } from '../../views/facts/task.js';
+import { taskCheckText, taskHealthText } from '../../views/facts/task-checks.js';
 import {
   ignoredFieldsOf,
-  neverBegan,
-  sandboxOf,
-  statusesOf,
+  taskNeverStarted,
+  taskSandboxPath,
+  taskStatusHistory,
   type TaskMatch,
   taskDetailRecord,
   taskRow,
@@ -20,26 +20,26 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import { isTerminal } from '../../wire/task-state.js';
 import { TASK_REFERENCE } from '../cluster/find-one.js';
 import { formatTable } from '../table.js';
-import { type Fact, formatFacts, type Section } from './facts.js';
-import { findFetching } from './fetch-progress.js';
-import { type ShowFlags, type Shown, showOne } from './show-one.js';
+import { type DetailField, formatDetailFields, type DetailSection } from './facts.js';
+import { findFetchProgress } from './fetch-progress.js';
+import { type ShowFlags, type ShowOutput, showOne } from './show-one.js';
 
 export function showTask(reference: string, flags: ShowFlags): Promise<void> {
   return showOne(TASK_REFERENCE, reference, flags, async (match, { now, session, signal }) => {
     const task = match as TaskMatch;
-    return describeTask({ ...task, fetching: await findFetching(task, session.client, signal) }, now);
+    return describeTask({ ...task, fetching: await findFetchProgress(task, session.client, signal) }, now);
   });
 }
 
-export function describeTask(match: TaskMatch, now: number): Shown {
+export function describeTask(match: TaskMatch, now: number): ShowOutput {
   const id = match.task.task_id.value;
   const host = match.agent?.hostname;
   return {
     id,
     record: () => taskDetailRecord(match, now),
-    text: () => formatFacts(headlineOf(match, now), factsOf(match, now), [statusSection(match)]),
+    text: () => formatDetailFields(headlineOf(match, now), fieldsOf(match, now), [statusSection(match)]),
     next: [
-      ...(sandboxOf(match) === undefined || neverBegan(match.task) ? [] : [sh`mesoctl task logs ${id}`]),
+      ...(taskSandboxPath(match) === undefined || taskNeverStarted(match.task) ? [] : [sh`mesoctl task logs ${id}`]),
       ...(isTerminal(match.task.state) ? [] : [sh`mesoctl task kill ${id}`]),
       ...(host === undefined ? [] : [sh`mesoctl agent show ${host}`]),
     ],
@@ -52,13 +52,13 @@ function headlineOf(match: TaskMatch, now: number): string {
   const { note } = taskRow(match, now);
   const age = task.since === undefined ? '' : ` ${isTerminal(task.state) ? '' : 'for '}${formatAgeOf(task.since, now)}`;
   const ago = task.since !== undefined && isTerminal(task.state) ? ' ago' : '';
-  return `${task.task_id.value} ${taskStateWord(task.state)}${age}${ago}${note === '' ? '' : `: ${note}`}`;
+  return `${task.task_id.value} ${taskStateLabel(task.state)}${age}${ago}${note === '' ? '' : `: ${note}`}`;
 }
 
-function factsOf(match: TaskMatch, now: number): readonly Fact[] {
+function fieldsOf(match: TaskMatch, now: number): readonly DetailField[] {
   const { task, framework, agent, fetching, task_detail } = match;
   const { agent_id } = task;
-  const health = healthText(match);
+  const health = taskHealthText(match);
   return [
     ['ID', task.task_id.value],
     ['NAME', task.name],
@@ -72,17 +72,17 @@ function factsOf(match: TaskMatch, now: number): readonly Fact[] {
     ['AGENT', agent_id === undefined ? '-' : `${agent?.hostname ?? '-'}  ${agent_id.value}`],
     ['ROLE', task.role],
     ['USER', task_detail?.user],
-    ['RESOURCES', amountsInWords(task.resources)],
-    ['REVOCABLE', task.revocable === undefined ? undefined : amountsInWords(task.revocable)],
-    ['LIMITS', task.limits === undefined ? undefined : amountsInWords(task.limits)],
+    ['RESOURCES', formatAmountList(task.resources)],
+    ['REVOCABLE', task.revocable === undefined ? undefined : formatAmountList(task.revocable)],
+    ['LIMITS', task.limits === undefined ? undefined : formatAmountList(task.limits)],
     ['HEALTH', health],
-    ['CHECK', checkText(match)],
+    ['CHECK', taskCheckText(match)],
     ['NETWORK', task.networks?.join(', ')],
     ['ADDRESS', addressOf(task)],
-    ['PUBLISHED', publishedText(task, agent?.hostname ?? '')],
+    ['PUBLISHED', publishedPortsText(task, agent?.hostname ?? '')],
     ['LABELS', labelsOf(task_detail?.labels)],
     ['IGNORED', ignoredFieldsOf(match).join('; ') || undefined],
-    ['SANDBOX', sandboxOf(match)],
+    ['SANDBOX', taskSandboxPath(match)],
   ];
 }
 
@@ -99,14 +99,14 @@ export function labelsOf(labels: mesos.Labels | undefined): string | undefined {
 }
 
 /** Lists each status update with its time and the delay since the previous one. */
-function statusSection(match: TaskMatch): Section {
-  const statuses = statusesOf(match);
+function statusSection(match: TaskMatch): DetailSection {
+  const statuses = taskStatusHistory(match);
   if (statuses.length === 0) return { title: 'STATUSES', lines: [] };
   const rows = statuses.map((status, i) => {
     const before = statuses[i - 1]?.timestamp;
     const after = before === undefined ? '-' : `+${formatSpan(1000 * ((status.timestamp ?? before) - before))}`;
     const why = [status.reason, status.message].filter(Boolean).join(': ');
-    return [formatTime(status.timestamp), after, taskStateWord(status.state), sourceOf(status), sanitize(why)];
+    return [formatTime(status.timestamp), after, taskStateLabel(status.state), sourceOf(status), sanitize(why)];
   });
   return { title: 'STATUSES', lines: formatTable(['TIME', 'AFTER', 'STATE', 'SOURCE', 'WHY'], rows) };
 }

@@ -1,24 +1,24 @@
 /** Queries an agent for its standalone containers, which belong to no framework and are unknown to the master. */
-import { openAgent } from '../../client/agent-place.js';
+import { createAgentClient } from '../../client/agent-place.js';
 import { DEFAULT_AGENT_PORT } from '../../net/address.js';
 import type { AgentMatch, StandaloneContainer } from '../../views/facts/agent-detail.js';
 import type * as agent from '../../wire/gen/agent.js';
-import type { Session } from '../cluster/session.js';
+import type { ClusterSession } from '../cluster/session.js';
 
-const PATIENCE_MS = 1_000;
+const TIMEOUT_MS = 1_000;
 const BYTES_PER_MB = 1024 * 1024;
 
 /** Returns an empty list if the agent does not respond quickly. */
-export async function findStandalone(
+export async function fetchStandaloneContainers(
   { agent: { agent_id, ip, port = DEFAULT_AGENT_PORT, state } }: AgentMatch,
-  cluster: Session['client'],
+  cluster: ClusterSession['client'],
   signal: AbortSignal,
 ): Promise<readonly StandaloneContainer[]> {
   if (ip === undefined || state === 'UNREACHABLE' || state === 'RECOVERED') return [];
-  const client = openAgent(cluster, { agentId: agent_id.value, host: ip, port }, { timeoutMs: PATIENCE_MS });
+  const client = createAgentClient(cluster, { agentId: agent_id.value, host: ip, port }, { timeoutMs: TIMEOUT_MS });
   try {
-    const patience = AbortSignal.any([signal, AbortSignal.timeout(PATIENCE_MS)]);
-    const containers = await client.getContainers(patience, { show_standalone: true });
+    const deadline = AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]);
+    const containers = await client.getContainers(deadline, { show_standalone: true });
     return containers.filter(({ framework_id }) => framework_id === undefined).map(describe);
   } catch {
     return [];

@@ -15,7 +15,7 @@ import type {
   Scenario,
 } from '../../simulator/scenario.js';
 import type { TraceRow } from './recorded-trace.js';
-import { type Complaint, type FieldPath, type ScenarioSource, scenarioError } from './scenario-error.js';
+import { type ScenarioIssue, type FieldPath, type ScenarioSource, scenarioError } from './scenario-error.js';
 import type { DistributionDocument, JobSizeDocument, ScenarioDocument } from './scenario-schema.js';
 
 type FrameworkDocument = ScenarioDocument['frameworks'][number];
@@ -36,19 +36,19 @@ const MAX_POINTS = 100_000;
 
 /** Throws BAD_INPUT with the paths of the invalid fields. */
 export function buildScenario(document: ScenarioDocument, traces: Traces, source: ScenarioSource): BuiltScenario {
-  const complaints: Complaint[] = [];
-  const complain = (path: FieldPath, message: string) => complaints.push({ path, message });
+  const issues: ScenarioIssue[] = [];
+  const reportIssue = (path: FieldPath, message: string) => issues.push({ path, message });
   const { duration, sample_interval = duration / DEFAULT_POINTS } = document;
   if (duration / sample_interval > MAX_POINTS)
-    complain(['sample_interval'], `more than ${MAX_POINTS} points; take a longer one`);
+    reportIssue(['sample_interval'], `more than ${MAX_POINTS} points; take a longer one`);
   const agents = document.agents.map(agentGroup);
-  complainAboutTwins(agents, 'agents', complain);
-  const specs = document.frameworks.map((framework, i) => checked(framework, i, complain));
-  const frameworks = specs.flatMap((framework, i) => frameworkSpecs(framework, traces, ['frameworks', i], complain));
-  complainAboutTwins(frameworks, 'frameworks', complain);
-  const partitions = partitionsOf(document, frameworks, complain);
-  const policies = policiesOf(document, complain);
-  if (complaints.length > 0) throw scenarioError(complaints, source);
+  reportDuplicateNames(agents, 'agents', reportIssue);
+  const specs = document.frameworks.map((framework, i) => checked(framework, i, reportIssue));
+  const frameworks = specs.flatMap((framework, i) => frameworkSpecs(framework, traces, ['frameworks', i], reportIssue));
+  reportDuplicateNames(frameworks, 'frameworks', reportIssue);
+  const partitions = partitionsOf(document, frameworks, reportIssue);
+  const policies = policiesOf(document, reportIssue);
+  if (issues.length > 0) throw scenarioError(issues, source);
   const scenario = {
     name: document.name ?? 'scenario',
     seed: document.seed,
@@ -62,36 +62,36 @@ export function buildScenario(document: ScenarioDocument, traces: Traces, source
   return { scenario, description: document.description, partitions };
 }
 
-type Complain = (path: FieldPath, message: string) => void;
+type ReportIssue = (path: FieldPath, message: string) => void;
 
 function agentGroup({ name, count, resources, attributes }: ScenarioDocument['agents'][number], i: number): AgentGroup {
   return { name: name ?? (i === 0 ? 'agent' : `agent-${i + 1}`), count, resources, attributes: attributes ?? [] };
 }
 
-function complainAboutTwins(
-  things: readonly { readonly name: string }[],
+function reportDuplicateNames(
+  items: readonly { readonly name: string }[],
   field: 'agents' | 'frameworks',
-  complain: Complain,
+  reportIssue: ReportIssue,
 ): void {
   const seen = new Set<string>();
-  for (const { name } of things) {
-    if (seen.has(name)) complain([field], `two of them are called "${name}"`);
+  for (const { name } of items) {
+    if (seen.has(name)) reportIssue([field], `two of them are called "${name}"`);
     seen.add(name);
   }
 }
 
-function checked(framework: FrameworkDocument, i: number, complain: Complain): FrameworkDocument {
+function checked(framework: FrameworkDocument, i: number, reportIssue: ReportIssue): FrameworkDocument {
   const path = ['frameworks', i];
   const { arrivals, jobs, scheduler, start, end } = framework;
   const isBacklog = arrivals === undefined || arrivals.backlog === true;
   if (isBacklog && scheduler.locality !== undefined)
-    complain(
+    reportIssue(
       [...path, 'arrivals'],
       'tasks with a preferred place come in jobs with an end; take back_to_back or poisson',
     );
   if (isBacklog && (jobs.tasks !== undefined || jobs.stages > 1))
-    complain([...path, 'jobs'], 'a backlog has no jobs with an end; take back_to_back');
-  if (end !== undefined && end <= start) complain([...path, 'end'], 'it is not after start');
+    reportIssue([...path, 'jobs'], 'a backlog has no jobs with an end; take back_to_back');
+  if (end !== undefined && end <= start) reportIssue([...path, 'end'], 'it is not after start');
   return framework;
 }
 
@@ -99,7 +99,7 @@ function frameworkSpecs(
   framework: FrameworkDocument,
   traces: Traces,
   path: FieldPath,
-  complain: Complain,
+  reportIssue: ReportIssue,
 ): readonly FrameworkSpec[] {
   const { name, count, jobs, scheduler, tasks } = framework;
   const spec: Omit<FrameworkSpec, 'name'> = {
@@ -125,7 +125,7 @@ function frameworkSpecs(
     },
   };
   if (framework.role === undefined && count > 1 && name.includes('/'))
-    complain([...path, 'name'], 'a name with a slash needs a role');
+    reportIssue([...path, 'name'], 'a name with a slash needs a role');
   return Array.from({ length: count }, (_, i) => ({ ...spec, name: count === 1 ? name : `${name}-${i + 1}` }));
 }
 
@@ -171,13 +171,13 @@ function rolePolicies(document: ScenarioDocument): ReadonlyMap<string, RolePolic
   );
 }
 
-function policiesOf({ policies }: ScenarioDocument, complain: Complain): Scenario['policies'] {
+function policiesOf({ policies }: ScenarioDocument, reportIssue: ReportIssue): Scenario['policies'] {
   const minAllocatable = policies.min_allocatable_resources
     .split('|')
     .filter((text) => text.trim() !== '')
     .map((text) => Resources.parse(text));
   for (const invalid of minAllocatable.filter(isRejection))
-    complain(['policies', 'min_allocatable_resources'], invalid.message);
+    reportIssue(['policies', 'min_allocatable_resources'], invalid.message);
   return {
     minAllocatable: minAllocatable.filter((own): own is Resources => !isRejection(own)),
     roleSorter: policies.role_sorter,
@@ -194,24 +194,24 @@ function policiesOf({ policies }: ScenarioDocument, complain: Complain): Scenari
 function partitionsOf(
   { compare_partitions = [], agents }: ScenarioDocument,
   frameworks: readonly FrameworkSpec[],
-  complain: Complain,
+  reportIssue: ReportIssue,
 ): readonly Partition[] {
   const groups = new Set(frameworks.map(({ group }) => group));
   const placed = new Set<string>();
   compare_partitions.forEach((partition, i) => {
     for (const name of partition.frameworks) {
       const path = ['compare_partitions', i, 'frameworks'];
-      if (!groups.has(name)) complain(path, `there is no framework "${name}"`);
-      if (placed.has(name)) complain(path, `"${name}" is in two partitions`);
+      if (!groups.has(name)) reportIssue(path, `there is no framework "${name}"`);
+      if (placed.has(name)) reportIssue(path, `"${name}" is in two partitions`);
       placed.add(name);
     }
   });
   if (compare_partitions.length === 0) return [];
   for (const group of groups)
-    if (!placed.has(group)) complain(['compare_partitions'], `"${group}" is in none of the partitions`);
+    if (!placed.has(group)) reportIssue(['compare_partitions'], `"${group}" is in none of the partitions`);
   const wanted = compare_partitions.reduce((sum, partition) => sum + partition.agents, 0);
   const there = agents.reduce((sum, { count }) => sum + count, 0);
   if (wanted !== there)
-    complain(['compare_partitions'], `the partitions have ${wanted} agents, the cluster has ${there}`);
+    reportIssue(['compare_partitions'], `the partitions have ${wanted} agents, the cluster has ${there}`);
   return compare_partitions;
 }

@@ -7,7 +7,7 @@ import { formatAttributes } from '../../offers/resources/attributes.js';
 import { Resources } from '../../offers/resources/resources.js';
 import type * as master from '../../wire/gen/master.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { type Session, withinTimeout } from '../cluster/session.js';
+import { type ClusterSession, withinTimeout } from '../cluster/session.js';
 
 /** A cluster's agents and roles in the format of a scenario file. */
 export interface LiveCluster {
@@ -18,12 +18,12 @@ export interface LiveCluster {
 export async function readLiveCluster({
   client,
   timeoutMs,
-}: Pick<Session, 'client' | 'timeoutMs'>): Promise<LiveCluster> {
-  const ask = (call: master.Call) =>
+}: Pick<ClusterSession, 'client' | 'timeoutMs'>): Promise<LiveCluster> {
+  const request = (call: master.Call) =>
     withinTimeout(timeoutMs, 'the state of the cluster', (signal) => client.call(call, { signal }));
-  const { get_agents } = await ask({ type: 'GET_AGENTS' });
-  const { get_weights } = await ask({ type: 'GET_WEIGHTS' });
-  const { get_quota } = await ask({ type: 'GET_QUOTA' }).catch(orNoQuota);
+  const { get_agents } = await request({ type: 'GET_AGENTS' });
+  const { get_weights } = await request({ type: 'GET_WEIGHTS' });
+  const { get_quota } = await request({ type: 'GET_QUOTA' }).catch(orNoQuota);
   const agents = (get_agents?.agents ?? []).filter(({ active }) => active).map(agentOf);
   if (agents.length === 0)
     throw new MesoError('REFUSED', 'the cluster has no active agent', { suggestions: ['mesoctl agent list'] });
@@ -37,7 +37,7 @@ export async function readLiveCluster({
 /**
  * Replaces the document's agents with the cluster's, and adds the cluster's roles that the document does not define.
  */
-export function onLiveCluster(document: unknown, live: LiveCluster): unknown {
+export function mergeLiveCluster(document: unknown, live: LiveCluster): unknown {
   const own = (typeof document === 'object' && document !== null ? document : {}) as { readonly roles?: object };
   return { ...own, agents: live.agents, roles: { ...live.roles, ...own.roles } };
 }

@@ -9,7 +9,7 @@ import { type Document, isMap, type LineCounter, type Node } from '../yaml.js';
 import { parseYamlText } from '../yaml-text.js';
 import { type BuiltScenario, buildScenario } from './build-scenario.js';
 import { parseTrace, type TraceRow } from './recorded-trace.js';
-import { type Complaint, type FieldPath, type ScenarioSource, scenarioError } from './scenario-error.js';
+import { type ScenarioIssue, type FieldPath, type ScenarioSource, scenarioError } from './scenario-error.js';
 import { type ScenarioDocument, scenarioSchema } from './scenario-schema.js';
 
 /** A scenario before validation. */
@@ -24,7 +24,7 @@ export interface RawScenario {
 export async function readScenarioFile(path: string): Promise<RawScenario> {
   const file = path === '-' ? 'stdin' : path;
   // Opening /dev/stdin would fail if stdin is a socket.
-  const text = await told(file, () => (path === '-' ? readText(process.stdin) : readTextFile(path)));
+  const text = await withFileErrors(file, () => (path === '-' ? readText(process.stdin) : readTextFile(path)));
   const { document, lines } = parseYamlText(text, file);
   if (document.contents === null)
     throw new MesoError('BAD_INPUT', `${file} is empty: man mesoctl-simulate has an example`);
@@ -47,7 +47,7 @@ export async function loadScenario({ document, source, directory }: RawScenario)
   if (!parsed.success) {
     // Report unknown keys first, because a misspelt field is the likely cause of a missing one.
     const issues = parsed.error.issues.toSorted((left, right) => rank(left.code) - rank(right.code));
-    throw scenarioError(issues.map(complaintOf), source);
+    throw scenarioError(issues.map(toScenarioIssue), source);
   }
   return buildScenario(parsed.data, await readTraces(parsed.data, directory), source);
 }
@@ -56,7 +56,7 @@ function rank(code: string): number {
   return code === 'unrecognized_keys' ? 0 : 1;
 }
 
-function complaintOf(issue: { readonly path: readonly PropertyKey[]; readonly message: string }): Complaint {
+function toScenarioIssue(issue: { readonly path: readonly PropertyKey[]; readonly message: string }): ScenarioIssue {
   const path = issue.path.map((part) => (typeof part === 'number' ? part : String(part)));
   return { path: path.at(-1) === 'constant' ? path.slice(0, -1) : path, message: issue.message };
 }
@@ -68,7 +68,7 @@ async function readTraces(
   const traces = new Map<string, readonly TraceRow[]>();
   const load = async (name: unknown, required: readonly (keyof TraceRow & string)[]) => {
     if (typeof name !== 'string') return;
-    traces.set(name, parseTrace(await told(name, () => readTextFile(resolve(directory, name))), name, required));
+    traces.set(name, parseTrace(await withFileErrors(name, () => readTextFile(resolve(directory, name))), name, required));
   };
   for (const { tasks, arrivals } of document.frameworks) {
     await load(tasks.length.recorded, ['length']);
@@ -78,7 +78,7 @@ async function readTraces(
 }
 
 /** Runs `read` and converts file system errors to NOT_FOUND or BAD_INPUT. */
-async function told(name: string, read: () => Promise<string>): Promise<string> {
+async function withFileErrors(name: string, read: () => Promise<string>): Promise<string> {
   try {
     return await read();
   } catch (error) {

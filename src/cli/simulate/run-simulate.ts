@@ -5,17 +5,17 @@
 import { writeFile } from 'node:fs/promises';
 import { setImmediate } from 'node:timers/promises';
 import { MesoError, messageOf } from '../../base/error.js';
-import { type Comparison, compare, partitionScenarios } from '../../simulator/partitions.js';
+import { type Comparison, compareWithPartitions, partitionScenarios } from '../../simulator/partitions.js';
 import type { SimulationResult } from '../../simulator/result.js';
 import type { Scenario } from '../../simulator/scenario.js';
 import { Simulation } from '../../simulator/simulation.js';
-import type { Session } from '../cluster/session.js';
+import type { ClusterSession } from '../cluster/session.js';
 import type { Console } from '../console.js';
 import { Progress } from '../progress.js';
 import { isUtf8 } from '../utf8.js';
 import type { BuiltScenario } from './build-scenario.js';
 import { GENERATOR_FLAGS, type GeneratorFlags, generateScenario } from './generated-scenario.js';
-import { onLiveCluster, readLiveCluster } from './live-cluster.js';
+import { mergeLiveCluster, readLiveCluster } from './live-cluster.js';
 import { loadScenario, type RawScenario, readScenarioFile } from './read-scenario.js';
 import { setFields } from './set-field.js';
 import { simulationCsv } from './simulation-csv.js';
@@ -31,12 +31,12 @@ export interface SimulateOptions extends GeneratorFlags {
   readonly json: boolean;
 }
 
-export interface Surroundings {
+export interface SimulateDeps {
   readonly console: Console;
   readonly nowMs: () => number;
   readonly env: NodeJS.ProcessEnv;
   /** Session with the cluster whose agents are simulated. Undefined if the scenario defines its own. */
-  readonly session: Pick<Session, 'client' | 'timeoutMs'> | undefined;
+  readonly session: Pick<ClusterSession, 'client' | 'timeoutMs'> | undefined;
 }
 
 /** Line width when stdout is not a terminal. */
@@ -46,12 +46,12 @@ const AGENT_FLAGS = ['agents', 'agent-resources'] as const;
 const SLICE_MS = 100;
 const SLICES = 2000;
 
-export async function runSimulate(options: SimulateOptions, surroundings: Surroundings): Promise<void> {
-  const built = await readScenario(options, surroundings);
-  const result = await simulateSliced(built.scenario, surroundings);
-  const comparison = await comparePartitions(built, result, surroundings);
+export async function runSimulate(options: SimulateOptions, deps: SimulateDeps): Promise<void> {
+  const built = await readScenario(options, deps);
+  const result = await simulateSliced(built.scenario, deps);
+  const comparison = await comparePartitions(built, result, deps);
   if (options.csv !== undefined) await writeCsv(options.csv, result);
-  const { console, env } = surroundings;
+  const { console, env } = deps;
   if (options.json) {
     await console.print(`${JSON.stringify(simulationRecord(result, comparison), null, 2)}\n`);
     return;
@@ -62,7 +62,7 @@ export async function runSimulate(options: SimulateOptions, surroundings: Surrou
   if (options.csv !== undefined) console.say(`The series are in ${options.csv}.`);
 }
 
-async function readScenario(options: SimulateOptions, { session }: Surroundings): Promise<BuiltScenario> {
+async function readScenario(options: SimulateOptions, { session }: SimulateDeps): Promise<BuiltScenario> {
   const own = AGENT_FLAGS.find((flag) => options[flag] !== undefined);
   if (session !== undefined && own !== undefined)
     throw new MesoError('BAD_INPUT', `--${own} and --master say different things about the agents`, {
@@ -76,7 +76,7 @@ async function readScenario(options: SimulateOptions, { session }: Surroundings)
   const isObject = typeof raw.document === 'object' && raw.document !== null && !Array.isArray(raw.document);
   const withFlags = isObject ? { ...raw.document, ...top } : raw.document;
   const changed = setFields(withFlags, options.set ?? []);
-  const document = session === undefined ? changed : onLiveCluster(changed, await readLiveCluster(session));
+  const document = session === undefined ? changed : mergeLiveCluster(changed, await readLiveCluster(session));
   return loadScenario({ ...raw, document });
 }
 
@@ -90,7 +90,7 @@ async function rawScenario(options: SimulateOptions): Promise<RawScenario> {
   return readScenarioFile(options.file);
 }
 
-async function simulateSliced(scenario: Scenario, { console, nowMs }: Surroundings): Promise<SimulationResult> {
+async function simulateSliced(scenario: Scenario, { console, nowMs }: SimulateDeps): Promise<SimulationResult> {
   const simulation = new Simulation(scenario);
   const progress = new Progress(console, `Simulating ${scenario.name}`, nowMs);
   try {
@@ -111,12 +111,12 @@ async function simulateSliced(scenario: Scenario, { console, nowMs }: Surroundin
 async function comparePartitions(
   { scenario, partitions }: BuiltScenario,
   shared: SimulationResult,
-  surroundings: Surroundings,
+  deps: SimulateDeps,
 ): Promise<Comparison | undefined> {
   if (partitions.length === 0) return undefined;
   const parts: SimulationResult[] = [];
-  for (const part of partitionScenarios(scenario, partitions)) parts.push(await simulateSliced(part, surroundings));
-  return compare(shared, parts);
+  for (const part of partitionScenarios(scenario, partitions)) parts.push(await simulateSliced(part, deps));
+  return compareWithPartitions(shared, parts);
 }
 
 async function writeCsv(path: string, result: SimulationResult): Promise<void> {

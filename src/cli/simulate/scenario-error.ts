@@ -3,7 +3,7 @@ import { MesoError } from '../../base/error.js';
 
 export type FieldPath = readonly (string | number)[];
 
-export interface Complaint {
+export interface ScenarioIssue {
   readonly path: FieldPath;
   readonly message: string;
 }
@@ -18,29 +18,29 @@ export interface ScenarioSource {
   flagOf?(path: FieldPath): string | undefined;
 }
 
-const MAX_TOLD = 3;
+const MAX_REPORTED_ISSUES = 3;
 
 /** Formats a field path, such as `frameworks[0].tasks.length`. */
 export function formatPath(path: FieldPath): string {
   return path.map((part, i) => (typeof part === 'number' ? `[${part}]` : i === 0 ? part : `.${part}`)).join('');
 }
 
-export function scenarioError(complaints: readonly Complaint[], source: ScenarioSource): MesoError {
-  const all = withoutEchoes(complaints, source);
-  const told = all.slice(0, MAX_TOLD).map((complaint) => describe(complaint, source));
-  const more = all.length > MAX_TOLD ? [`and ${all.length - MAX_TOLD} more`] : [];
-  return new MesoError('BAD_INPUT', [...told, ...more].join('\n'), {
+export function scenarioError(issues: readonly ScenarioIssue[], source: ScenarioSource): MesoError {
+  const all = firstIssuePerFlag(issues, source);
+  const reported = all.slice(0, MAX_REPORTED_ISSUES).map((issue) => describe(issue, source));
+  const more = all.length > MAX_REPORTED_ISSUES ? [`and ${all.length - MAX_REPORTED_ISSUES} more`] : [];
+  return new MesoError('BAD_INPUT', [...reported, ...more].join('\n'), {
     details: {
-      problems: complaints.map(({ path, message }) => ({ field: formatPath(path), message })),
+      problems: issues.map(({ path, message }) => ({ field: formatPath(path), message })),
     },
     suggestions: ['man mesoctl-simulate'],
   });
 }
 
 /** Keeps only the first error per flag, because one flag sets many fields. */
-function withoutEchoes(complaints: readonly Complaint[], { flagOf }: ScenarioSource): readonly Complaint[] {
+function firstIssuePerFlag(issues: readonly ScenarioIssue[], { flagOf }: ScenarioSource): readonly ScenarioIssue[] {
   const seen = new Set<string>();
-  return complaints.filter(({ path }) => {
+  return issues.filter(({ path }) => {
     const flag = flagOf?.(path);
     if (flag === undefined) return true;
     const isFirst = !seen.has(flag);
@@ -49,7 +49,7 @@ function withoutEchoes(complaints: readonly Complaint[], { flagOf }: ScenarioSou
   });
 }
 
-function describe({ path, message }: Complaint, source: ScenarioSource): string {
+function describe({ path, message }: ScenarioIssue, source: ScenarioSource): string {
   const line = source.lineOf(path);
   const place = [source.flagOf?.(path) ?? source.file, line === undefined ? undefined : `line ${line}`]
     .filter(Boolean)

@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { isRejection } from '../../base/rejection.js';
 import { parseDuration } from '../../base/text/duration.js';
 import { findNearest } from '../../base/text/nearest.js';
-import { misspeltResource, parseAmount } from '../../offers/resources/amount-text.js';
+import { validateResourceSpelling, parseAmount } from '../../offers/resources/amount-text.js';
 import { parseAttributes } from '../../offers/resources/attributes.js';
 import { Resources } from '../../offers/resources/resources.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -93,14 +93,14 @@ const amounts = z
   .transform((given, context) => {
     const read: Record<string, number> = {};
     for (const [resource, value] of Object.entries(given)) {
-      const parsed = misspeltResource(resource) ?? (typeof value === 'number' ? value : parseAmount(resource, value));
+      const parsed = validateResourceSpelling(resource) ?? (typeof value === 'number' ? value : parseAmount(resource, value));
       if (isRejection(parsed)) context.addIssue({ code: 'custom', path: [resource], message: parsed.message });
       else read[resource] = parsed;
     }
     return read;
   });
 const resourceName = z.string().superRefine((resource, context) => {
-  const misspelt = misspeltResource(resource);
+  const misspelt = validateResourceSpelling(resource);
   if (misspelt !== undefined) context.addIssue({ code: 'custom', message: misspelt.message });
 });
 

@@ -7,7 +7,7 @@ import { formatAmount } from '../../offers/resources/amount-text.js';
 import type { ComparedGroup, ComparedResource, Comparison } from '../../simulator/partitions.js';
 import type { Outcome, Quantiles, ResourceUse, SimulationResult } from '../../simulator/result.js';
 import { sparkline } from '../../views/text/bars.js';
-import { cutEnd, cutMiddle, padEndTo, sanitize, widthOf } from '../../views/text/width.js';
+import { truncateEnd, truncateMiddle, padEndTo, sanitize, displayWidth } from '../../views/text/width.js';
 import { formatTable, type TableHead } from '../table.js';
 import { areaChart } from './area-chart.js';
 
@@ -47,7 +47,7 @@ export function formatSimulation(
   const lines = sections.filter((lines) => lines.length > 0).flatMap((lines) => [...lines, '']);
   return `${lines
     .slice(0, -1)
-    .map((line) => cutEnd(line, options.width))
+    .map((line) => truncateEnd(line, options.width))
     .join('\n')}\n`;
 }
 
@@ -150,7 +150,7 @@ function fittingTable(columns: readonly WorkColumn[], rows: readonly Named[], wi
     rows.map((row) => columns.map(({ cellOf }) => cellOf(row))),
   );
   const least = Math.max(...columns.map(({ rank }) => rank));
-  if (least === 0 || table.every((line) => widthOf(line) <= width)) return table;
+  if (least === 0 || table.every((line) => displayWidth(line) <= width)) return table;
   return fittingTable(
     columns.filter(({ rank }) => rank < least),
     rows,
@@ -213,7 +213,7 @@ function withSparks(
     heads,
     rows.map(({ cells }) => cells),
   );
-  const used = table.reduce((widest, line) => Math.max(widest, widthOf(line)), 0);
+  const used = table.reduce((widest, line) => Math.max(widest, displayWidth(line)), 0);
   const cells = Math.min(MAX_SPARK, width - used - 2);
   if (cells < MIN_SPARK) return table;
   return table.map((line, i) => {
@@ -241,7 +241,7 @@ function spanOrNothing(ms: number | undefined): string {
 }
 
 function nameText(name: string): string {
-  return cutMiddle(sanitize(name), NAME_WIDTH);
+  return truncateMiddle(sanitize(name), NAME_WIDTH);
 }
 
 function right(head: string) {

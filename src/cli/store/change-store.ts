@@ -6,7 +6,7 @@ import { MAX_READ_KEYS, MAX_VALUE_BYTES, SERVICES_NAMESPACE } from '../../wire/v
 import { clusterNameOf } from '../cluster/cluster-name.js';
 import { confirm } from '../confirm.js';
 import { formatDocument } from '../output-form.js';
-import { noKey, readEntries, type StoreKey, type StoreSession } from './read-store.js';
+import { keyNotFoundError, readEntries, type StoreKey, type StoreSession } from './read-store.js';
 
 export interface ChangeStoreFlags {
   readonly 'if-revision'?: number | undefined;
@@ -24,7 +24,7 @@ export async function setValue(
   session: StoreSession,
 ): Promise<number> {
   const { console } = session;
-  if (!(await mayChange(`Set ${key}`, { namespace, keys: [key] }, flags, session))) return 1;
+  if (!(await confirmChange(`Set ${key}`, { namespace, keys: [key] }, flags, session))) return 1;
   if (console.canAsk) console.say('Type the value; Ctrl-D ends it.');
   const value = await readValue(input);
   const revision = await write(namespace, [{ key, value, if_revision: flags['if-revision'] }], session);
@@ -52,8 +52,8 @@ export async function deleteKeys(
     });
   const found = new Set((await readEntries({ namespace, keys, keys_only: true }, session)).map(({ key }) => key));
   const missing = keys.find((key) => !found.has(key));
-  if (missing !== undefined) throw noKey({ namespace, key: missing });
-  if (!(await mayChange(`Delete ${formatCounted(keys.length, 'key')}`, { namespace, keys }, flags, session))) return 1;
+  if (missing !== undefined) throw keyNotFoundError({ namespace, key: missing });
+  if (!(await confirmChange(`Delete ${formatCounted(keys.length, 'key')}`, { namespace, keys }, flags, session))) return 1;
   const changes = keys.map((key) => ({ key, delete: true, if_revision }));
   const revision = await write(namespace, changes, session);
   const records = keys.map((key) => ({ namespace, key, revision }));
@@ -72,7 +72,7 @@ interface Keys {
  * Prompts before changing several keys, or any key of apps and jobs. Their scheduler would notice damage only on its
  * next read.
  */
-async function mayChange(
+async function confirmChange(
   what: string,
   { keys, namespace }: Keys,
   flags: ChangeStoreFlags,

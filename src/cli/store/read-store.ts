@@ -9,11 +9,11 @@ import { formatCounted } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import type { Entry, Read } from '../../wire/gen/mesoctl-store.js';
-import { type Session, withinTimeout } from '../cluster/session.js';
-import { formatDocument, type OutputForm } from '../output-form.js';
+import { type ClusterSession, withinTimeout } from '../cluster/session.js';
+import { formatDocument, type OutputFormat } from '../output-form.js';
 import { formatTable } from '../table.js';
 
-export type StoreSession = Session<Pick<OperatorClient, 'callExtension' | 'getInfo'>>;
+export type StoreSession = ClusterSession<Pick<OperatorClient, 'callExtension' | 'getInfo'>>;
 
 export interface StoreKey {
   readonly namespace: string;
@@ -28,7 +28,7 @@ export async function listKeys(
     form,
     namespace,
     prefix,
-  }: { readonly namespace: string; readonly prefix?: string | undefined; readonly form: OutputForm },
+  }: { readonly namespace: string; readonly prefix?: string | undefined; readonly form: OutputFormat },
   session: StoreSession,
 ): Promise<void> {
   const { console } = session;
@@ -49,7 +49,7 @@ export async function showValue(
 ): Promise<void> {
   const { console } = session;
   const [entry] = await readEntries({ namespace, keys: [key] }, session);
-  if (entry === undefined) throw noKey({ namespace, key });
+  if (entry === undefined) throw keyNotFoundError({ namespace, key });
   const value = Buffer.from(entry.value ?? []);
   const revision = Number(entry.revision);
   if (json)
@@ -80,7 +80,7 @@ export function readEntries(read: Read, { client, timeoutMs }: StoreSession): Pr
   });
 }
 
-export function noKey({ key, namespace }: StoreKey): MesoError {
+export function keyNotFoundError({ key, namespace }: StoreKey): MesoError {
   return new MesoError('NOT_FOUND', `${namespace} has no key ${key}`, {
     details: { namespace, key },
     suggestions: [sh`mesoctl store list ${namespace}`],

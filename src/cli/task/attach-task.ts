@@ -2,27 +2,27 @@
 
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
-import type { Session } from '../cluster/session.js';
+import type { ClusterSession } from '../cluster/session.js';
 import { Interrupts } from '../interrupts.js';
 import { openOutput } from './output.js';
-import type { SessionJob } from './relay-session.js';
+import type { RelaySessionOptions } from './relay-session.js';
 import { relayTerminal } from './relay-terminal.js';
-import { findContainer, type TaskContainer, type TaskReference, tooOldError } from './task-container.js';
-import { findOutcome } from './task-end.js';
+import { findContainer, type TaskContainer, type TaskReference, agentTooOldError } from './task-container.js';
+import { waitForTaskOutcome } from './task-end.js';
 
 export interface AttachOptions extends TaskReference {
   readonly input: boolean;
 }
 
 /** Returns the task's exit status, or 0 if the user detaches first. */
-export async function attachToTask(options: AttachOptions, session: Session): Promise<number> {
+export async function attachToTask(options: AttachOptions, session: ClusterSession): Promise<number> {
   const task = await findContainer(options, session);
   const interrupts = new Interrupts(1);
   const { console } = session;
   const { say, write } = openOutput(interrupts);
   try {
     if (task.hasTerminal && options.input) console.hint('mesoctl: Ctrl-p Ctrl-q leaves the task running');
-    const job: SessionJob = {
+    const job: RelaySessionOptions = {
       address: task.address,
       containerId: task.containerId,
       call: { type: 'ATTACH_CONTAINER_OUTPUT', attach_container_output: { container_id: task.containerId } },
@@ -40,7 +40,7 @@ export async function attachToTask(options: AttachOptions, session: Session): Pr
       console.say(`mesoctl: left ${task.taskId}, which goes on`);
       return outcome === 'detached' ? 0 : 128 + (interrupts.first?.signal ?? 0);
     }
-    const { exitStatus, problem } = await findOutcome(task.task, session, interrupts.stage(0));
+    const { exitStatus, problem } = await waitForTaskOutcome(task.task, session, interrupts.stage(0));
     if (problem !== undefined) console.say(`mesoctl: ${problem}`);
     return exitStatus;
   } finally {
@@ -50,7 +50,7 @@ export async function attachToTask(options: AttachOptions, session: Session): Pr
 
 /** Explains a failed attach. Only a task launched with a terminal or with stdin can be attached to. */
 function explainFailure(error: unknown, { hostname, taskId }: TaskContainer): unknown {
-  if (!(error instanceof MesoError) || error.details.status !== 500) return tooOldError(error, hostname) ?? error;
+  if (!(error instanceof MesoError) || error.details.status !== 500) return agentTooOldError(error, hostname) ?? error;
   return new MesoError('REFUSED', `${taskId} was launched without a terminal: there is nothing to attach to`, {
     cause: error,
     details: error.details,

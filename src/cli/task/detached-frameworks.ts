@@ -8,27 +8,27 @@
 import type { Response_Match } from '../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isDetachedLaunch } from '../../wire/launch-label.js';
-import { isOver } from '../../wire/task-state.js';
-import { type Session, withinTimeout } from '../cluster/session.js';
+import { isTerminalOrCompleted } from '../../wire/task-state.js';
+import { type ClusterSession, withinTimeout } from '../cluster/session.js';
 import type { KillTarget } from './kill-targets.js';
 
-const TASKS_ASKED = 100;
+const MAX_TASKS = 100;
 
 /** Tears down the detached frameworks of the terminated tasks in `over`. */
-export async function endDetachedFrameworks(over: readonly KillTarget[], session: Session): Promise<void> {
+export async function tearDownDetachedFrameworks(over: readonly KillTarget[], session: ClusterSession): Promise<void> {
   const ids = new Set(over.map(({ task }) => task.framework_id.value));
   await withinTimeout(session.timeoutMs, 'the end of the framework', async (signal) => {
     for (const value of ids) await endIfDetached({ value }, session, signal);
   });
 }
 
-async function endIfDetached(id: mesos.FrameworkID, { client }: Session, signal: AbortSignal): Promise<void> {
+async function endIfDetached(id: mesos.FrameworkID, { client }: ClusterSession, signal: AbortSignal): Promise<void> {
   const { matches = [] } = await client.find({ kind: 'FRAMEWORKS', reference: id.value, limit: 1 }, { signal });
   const [match] = matches;
   if (match?.framework?.framework_id.value !== id.value || !isDetached(match)) return;
-  const tasks = await client.find({ kind: 'TASKS', reference: '', framework_id: id, limit: TASKS_ASKED }, { signal });
+  const tasks = await client.find({ kind: 'TASKS', reference: '', framework_id: id, limit: MAX_TASKS }, { signal });
   // Live tasks are listed first, so a truncated result cannot hide them.
-  const isIdle = (tasks.matches ?? []).every(({ task }) => task === undefined || isOver(task));
+  const isIdle = (tasks.matches ?? []).every(({ task }) => task === undefined || isTerminalOrCompleted(task));
   if (isIdle) await client.teardown(id, { signal });
 }
 

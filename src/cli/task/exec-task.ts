@@ -7,16 +7,16 @@ import { randomUuid } from '../../base/system/random.js';
 import { sh } from '../../base/text/shell-word.js';
 import { AgentClient } from '../../client/agent-client.js';
 import { pause } from '../../client/back-off.js';
-import { taskStateWord } from '../../views/facts/task.js';
+import { taskStateLabel } from '../../views/facts/task.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isTerminal } from '../../wire/task-state.js';
-import type { Session } from '../cluster/session.js';
+import type { ClusterSession } from '../cluster/session.js';
 import { Interrupts } from '../interrupts.js';
-import { commandOf } from './command-words.js';
+import { commandFromArgs } from './command-words.js';
 import { type Output, openOutput } from './output.js';
 import { sizeOfTerminal, variablesOfTerminal } from './own-terminal.js';
-import { relaySession, type SessionJob } from './relay-session.js';
-import { findContainer, type TaskContainer, type TaskReference, tooOldError } from './task-container.js';
+import { relaySession, type RelaySessionOptions } from './relay-session.js';
+import { findContainer, type TaskContainer, type TaskReference, agentTooOldError } from './task-container.js';
 
 export interface ExecOptions extends TaskReference {
   /** The command; several words are a program and its arguments. */
@@ -36,16 +36,16 @@ export interface ProgramOptions extends Pick<ExecOptions, 'interactive' | 'tty' 
 
 const SIGINT = 2;
 /** SIGKILL and SIGTERM, which all processes in a container receive when its task is killed. */
-const SIGNALS_OF_THE_END: readonly number[] = [9, 15];
+const KILL_SIGNALS: readonly number[] = [9, 15];
 /** The first Ctrl-C goes to the program, and the second stops this command. */
 const INTERRUPT_STAGES = 2;
 const AGENT_TIMEOUT_MS = 10_000;
-const NEWS_LOOKS = 10;
-const NEWS_INTERVAL_MS = 100;
+const MAX_STATE_POLLS = 10;
+const STATE_POLL_INTERVAL_MS = 100;
 
 /** Returns the exit status. */
-export async function execInTask(options: ExecOptions, session: Session): Promise<number> {
-  checkWords(options);
+export async function execInTask(options: ExecOptions, session: ClusterSession): Promise<number> {
+  validateExecArgs(options);
   return runInContainer(options, await findContainer(options, session), session);
 }
 
@@ -53,14 +53,14 @@ export async function execInTask(options: ExecOptions, session: Session): Promis
 export async function runInContainer(
   options: ProgramOptions,
   task: TaskContainer,
-  session: Pick<Session, 'client' | 'console'>,
+  session: Pick<ClusterSession, 'client' | 'console'>,
 ): Promise<number> {
   const { access } = task.address;
   const agent = new AgentClient({ agent: task.address, access, timeoutMs: AGENT_TIMEOUT_MS });
   const interrupts = new Interrupts(INTERRUPT_STAGES);
   const containerId: mesos.ContainerID = { value: randomUuid(), parent: task.containerId };
   try {
-    const leave = passOnInterrupt(interrupts, () =>
+    const leave = forwardInterrupt(interrupts, () =>
       agent.call({ type: 'KILL_CONTAINER', kill_container: { container_id: containerId, signal: SIGINT } }),
     );
     const outcome = await relaySession({
@@ -82,7 +82,7 @@ export async function runInContainer(
 }
 
 /** Requires the command to follow `--`. Otherwise its flags could not be distinguished from mesoctl's. */
-export function checkWords(
+export function validateExecArgs(
   { misplaced, reference, words }: Pick<ExecOptions, 'misplaced' | 'reference' | 'words'>,
   noun: 'task' | 'app' = 'task',
 ): void {
@@ -100,9 +100,9 @@ export function checkWords(
 function jobOf(
   { interactive, tty, user, words }: ProgramOptions,
   containerId: mesos.ContainerID,
-): Pick<SessionJob, 'call' | 'containerId' | 'hasTerminal' | 'input'> {
+): Pick<RelaySessionOptions, 'call' | 'containerId' | 'hasTerminal' | 'input'> {
   const variables = Object.entries(tty ? variablesOfTerminal() : {}).map(([name, value]) => ({ name, value }));
-  const command: mesos.CommandInfo = { ...commandOf(words), environment: { variables }, user };
+  const command: mesos.CommandInfo = { ...commandFromArgs(words), environment: { variables }, user };
   const container: mesos.ContainerInfo | undefined = tty
     ? { type: 'MESOS', tty_info: { window_size: sizeOfTerminal() } }
     : undefined;
@@ -118,7 +118,7 @@ function jobOf(
 }
 
 /** Forwards the first Ctrl-C to the program. The returned signal aborts on a second Ctrl-C or on any other signal. */
-function passOnInterrupt(interrupts: Interrupts, interruptProgram: () => Promise<unknown>): AbortSignal {
+function forwardInterrupt(interrupts: Interrupts, interruptProgram: () => Promise<unknown>): AbortSignal {
   const leave = new AbortController();
   interrupts.stage(0).addEventListener('abort', () => {
     if (interrupts.first?.signal === SIGINT) void interruptProgram().catch(() => leave.abort());
@@ -129,7 +129,7 @@ function passOnInterrupt(interrupts: Interrupts, interruptProgram: () => Promise
 }
 
 function explainFailure(error: unknown, { hostname, taskId }: TaskContainer): unknown {
-  if (!(error instanceof MesoError) || error.code !== 'BAD_INPUT') return tooOldError(error, hostname) ?? error;
+  if (!(error instanceof MesoError) || error.code !== 'BAD_INPUT') return agentTooOldError(error, hostname) ?? error;
   return new MesoError('LAUNCH_FAILED', `${hostname} cannot run that in ${taskId}: ${String(error.details.reason)}`, {
     cause: error,
     details: error.details,
@@ -140,7 +140,7 @@ async function exitStatusOf(
   agent: AgentClient,
   containerId: mesos.ContainerID,
   { taskId }: TaskContainer,
-  session: Pick<Session, 'client' | 'console'>,
+  session: Pick<ClusterSession, 'client' | 'console'>,
 ): Promise<number> {
   const { wait_container } = await agent.call({
     type: 'WAIT_CONTAINER',
@@ -151,7 +151,7 @@ async function exitStatusOf(
   const signal = status & 0x7f;
   if (wait_container?.reason === 'REASON_CONTAINER_LIMITATION_MEMORY')
     session.console.say(`mesoctl: the command was killed because ${taskId} reached its memory limit`);
-  if (SIGNALS_OF_THE_END.includes(signal)) await tellOfTask(taskId, session);
+  if (KILL_SIGNALS.includes(signal)) await reportTaskTermination(taskId, session);
   return signal === 0 ? status >> 8 : 128 + signal;
 }
 
@@ -159,14 +159,14 @@ async function exitStatusOf(
  * Reports whether the task has terminated, the usual reason for a killed program. It polls briefly, because the
  * master's update lags.
  */
-async function tellOfTask(taskId: string, { client, console }: Pick<Session, 'client' | 'console'>): Promise<void> {
-  for (let look = 0; look < NEWS_LOOKS; look++) {
+async function reportTaskTermination(taskId: string, { client, console }: Pick<ClusterSession, 'client' | 'console'>): Promise<void> {
+  for (let attempt = 0; attempt < MAX_STATE_POLLS; attempt++) {
     const found = await client.find({ kind: 'TASKS', reference: taskId, limit: 1 }).catch(() => undefined);
     const task = found?.matches?.[0]?.task;
     if (task !== undefined && isTerminal(task.state)) {
-      console.say(`mesoctl: ${taskId} has ended (${taskStateWord(task.state)}), and what ran in it`);
+      console.say(`mesoctl: ${taskId} has ended (${taskStateLabel(task.state)}), and what ran in it`);
       return;
     }
-    await pause(NEWS_INTERVAL_MS);
+    await pause(STATE_POLL_INTERVAL_MS);
   }
 }

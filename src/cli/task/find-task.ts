@@ -5,7 +5,7 @@
  */
 import { MesoError } from '../../base/error.js';
 import type { OperatorClient } from '../../client/operator-client.js';
-import { reachServices } from '../../services/client/reach-services.js';
+import { findServicesClient } from '../../services/client/reach-services.js';
 import type { ServicesClient } from '../../services/client/services-client.js';
 import type { EndedTask } from '../../services/core/ended-tasks.js';
 import { appIdOf, executorIdOf, parseTaskId } from '../../services/core/instance-id.js';
@@ -14,11 +14,11 @@ import { runIdOf } from '../../services/jobs/run.js';
 import { jobIdOf } from '../../services/jobs/run-id.js';
 import type { Response_Match, Task } from '../../wire/gen/mesoctl-api.js';
 import type { TaskState } from '../../wire/gen/mesos.js';
-import { type FindOptions, findOne, TASK_REFERENCE } from '../cluster/find-one.js';
-import type { Session } from '../cluster/session.js';
+import { type FindOptions, resolveReference, TASK_REFERENCE } from '../cluster/find-one.js';
+import type { ClusterSession } from '../cluster/session.js';
 import { searchAgents } from './search-agents.js';
 
-export interface TaskSource extends Pick<Session, 'access'> {
+export interface TaskSource extends Pick<ClusterSession, 'access'> {
   readonly client: Pick<OperatorClient, 'find'> & Partial<Pick<OperatorClient, 'accessToAgent' | 'callExtension'>>;
   /** The scheduler, if the command is already connected to it. */
   readonly services?: ServicesRecords | undefined;
@@ -33,15 +33,15 @@ const TASK_STATES: Readonly<Partial<Record<RunState, TaskState>>> = {
   stopped: 'TASK_KILLED',
 };
 
-/** Rejects as `findOne` does. */
+/** Rejects as `resolveReference` does. */
 export async function findTask(source: TaskSource, reference: string, options: FindOptions): Promise<Response_Match> {
   try {
-    return await findOne(source.client, TASK_REFERENCE, reference, options);
+    return await resolveReference(source.client, TASK_REFERENCE, reference, options);
   } catch (error) {
     const isOfServices = parseTaskId(reference) !== undefined || runIdOf(reference) !== undefined;
     if (!(error instanceof MesoError) || error.code !== 'NOT_FOUND' || !isOfServices) throw error;
     // Keep the master's NOT_FOUND if the scheduler is unavailable or refuses the caller.
-    const task = await findForgotten(source, reference, options).catch(() => undefined);
+    const task = await findEvictedTask(source, reference, options).catch(() => undefined);
     if (task === undefined) throw error;
     const request = { kind: 'AGENTS', reference: task.agent_id?.value ?? '', limit: 1 } as const;
     const { matches = [] } = await source.client.find(request, { signal: options.signal });
@@ -49,7 +49,7 @@ export async function findTask(source: TaskSource, reference: string, options: F
   }
 }
 
-async function findForgotten(source: TaskSource, taskId: string, options: FindOptions): Promise<Task | undefined> {
+async function findEvictedTask(source: TaskSource, taskId: string, options: FindOptions): Promise<Task | undefined> {
   const { signal } = options;
   const services = source.services ?? (await connect(source, signal));
   const frameworkId = await services?.frameworkId(signal);
@@ -75,7 +75,7 @@ async function findForgotten(source: TaskSource, taskId: string, options: FindOp
 
 async function connect({ access, client }: TaskSource, signal: AbortSignal): Promise<ServicesRecords | undefined> {
   const callExtension = client.callExtension?.bind(client);
-  return callExtension && reachServices({ access, client: { callExtension } }, signal);
+  return callExtension && findServicesClient({ access, client: { callExtension } }, signal);
 }
 
 /** The ended tasks of the app or job that the id belongs to. */

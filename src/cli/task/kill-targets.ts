@@ -1,14 +1,14 @@
 /** Resolves the targets of `task kill` from references or a filter, without killing anything. */
 import { MesoError } from '../../base/error.js';
-import { taskStateWord } from '../../views/facts/task.js';
+import { taskStateLabel } from '../../views/facts/task.js';
 import { sanitize } from '../../views/text/width.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import { isTerminal } from '../../wire/task-state.js';
-import { type FindOptions, findOne, TASK_REFERENCE } from '../cluster/find-one.js';
+import { type FindOptions, resolveReference, TASK_REFERENCE } from '../cluster/find-one.js';
 import { loadModel } from '../cluster/load-model.js';
 import { TASKS } from '../cluster/nouns.js';
-import { type Session, withinTimeout } from '../cluster/session.js';
-import { openView } from '../list/rows.js';
+import { type ClusterSession, withinTimeout } from '../cluster/session.js';
+import { openListView } from '../list/rows.js';
 import type { Reference } from '../references.js';
 import { frameworkIdOf } from '../show/show-one.js';
 import { keyOf } from './task-ends.js';
@@ -30,22 +30,22 @@ export interface KillRequest {
 }
 
 /** Maximum number of errors to print. Piping in a table, or another cluster's IDs, fails on every line. */
-const MAX_TOLD = 10;
+const MAX_REPORTED_ERRORS = 10;
 
 /**
  * Returns the distinct targets in the given order. Rejects if any reference does not match exactly one task, so nothing
  * is killed.
  */
-export function findTargets(request: KillRequest, session: Session): Promise<readonly KillTarget[]> {
+export function findKillTargets(request: KillRequest, session: ClusterSession): Promise<readonly KillTarget[]> {
   return request.filter === undefined ? findNamed(request, session) : findFitting(request.filter, session);
 }
 
 /** Describes a task, such as `web.7f3a RUNNING node-17`. */
 export function describeTarget({ task, hostname }: KillTarget): string {
-  return sanitize([task.task_id.value, taskStateWord(task.state), hostname].filter((word) => word !== '').join(' '));
+  return sanitize([task.task_id.value, taskStateLabel(task.state), hostname].filter((word) => word !== '').join(' '));
 }
 
-function findNamed({ references, framework }: KillRequest, session: Session): Promise<readonly KillTarget[]> {
+function findNamed({ references, framework }: KillRequest, session: ClusterSession): Promise<readonly KillTarget[]> {
   return withinTimeout(session.timeoutMs, 'the tasks', async (signal) => {
     const frameworkId = await frameworkIdOf(session, framework, signal);
     const results = await Promise.allSettled(
@@ -60,10 +60,10 @@ function findNamed({ references, framework }: KillRequest, session: Session): Pr
 
 async function findNamedTask(
   { text, isWhole }: Reference,
-  { client }: Session,
+  { client }: ClusterSession,
   options: FindOptions,
 ): Promise<KillTarget> {
-  const { task, agent, framework } = await findOne(client, TASK_REFERENCE, text, options);
+  const { task, agent, framework } = await resolveReference(client, TASK_REFERENCE, text, options);
   if (task === undefined) throw new MesoError('PROTOCOL', 'the master answered FIND without a task');
   const guessedFrom = isNameOf(text, task) ? undefined : text;
   if (guessedFrom !== undefined && isWhole)
@@ -92,9 +92,9 @@ function isNameOf(text: string, { task_id, name }: api.Task): boolean {
   return text === task_id.value || text === name || text === task_id.value.split(/[-./]/).at(-1);
 }
 
-async function findFitting(filter: string, session: Session): Promise<readonly KillTarget[]> {
+async function findFitting(filter: string, session: ClusterSession): Promise<readonly KillTarget[]> {
   const model = await loadModel(session, TASKS.kinds, 'the list of tasks');
-  const view = openView(model, TASKS, { filter, order: undefined });
+  const view = openListView(model, TASKS, { filter, order: undefined });
   return view
     .window(0, Number.POSITIVE_INFINITY)
     .filter(({ task }) => !isTerminal(task.state) && task.place !== 'COMPLETED')
@@ -107,9 +107,9 @@ export function joinFailures(failures: readonly unknown[]): unknown {
   if (others.length === 0 || !(first instanceof MesoError)) return first;
   const errors = failures.filter((failure): failure is MesoError => failure instanceof MesoError);
   const messages = [...new Set(errors.map(({ message }) => message))];
-  const told = messages.slice(0, MAX_TOLD);
-  if (messages.length > MAX_TOLD) told.push(`and ${messages.length - MAX_TOLD} more`);
-  return new MesoError(first.code, told.join('\n'), {
+  const reported = messages.slice(0, MAX_REPORTED_ERRORS);
+  if (messages.length > MAX_REPORTED_ERRORS) reported.push(`and ${messages.length - MAX_REPORTED_ERRORS} more`);
+  return new MesoError(first.code, reported.join('\n'), {
     details: { failures: errors.map(({ code, message, details }) => ({ code, message, details })) },
     suggestions: [...new Set(errors.flatMap(({ suggestions }) => suggestions))].slice(0, 2),
   });

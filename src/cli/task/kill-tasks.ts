@@ -10,23 +10,23 @@ import { sharedController } from '../../base/system/shared-signal.js';
 import { formatCounted, formatSpan } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { pause } from '../../client/back-off.js';
-import { causeOf } from '../../views/facts/health.js';
-import { taskStateWord } from '../../views/facts/task.js';
+import { taskCauseLabel } from '../../views/facts/health.js';
+import { taskStateLabel } from '../../views/facts/task.js';
 import { expiredGraceOf } from '../../views/facts/task-detail.js';
 import { sanitize } from '../../views/text/width.js';
-import { isOver } from '../../wire/task-state.js';
+import { isTerminalOrCompleted } from '../../wire/task-state.js';
 import { clusterNameOf } from '../cluster/cluster-name.js';
 import { outcomeUnknown } from '../cluster/outcome-unknown.js';
-import { type Session, tooLate, withinTimeout } from '../cluster/session.js';
+import { type ClusterSession, responseTimeoutError, withinTimeout } from '../cluster/session.js';
 import { type ConfirmOptions, confirm } from '../confirm.js';
 import { Interrupts } from '../interrupts.js';
-import { lostText } from '../list/follow.js';
+import { formatReconnectNotice } from '../list/follow.js';
 import { Progress } from '../progress.js';
 import { FORCED_KILL_REMEDY, forcedKillText } from '../why/failure-remedy.js';
-import { endDetachedFrameworks } from './detached-frameworks.js';
-import { describeTarget, findTargets, joinFailures, type KillRequest, type KillTarget } from './kill-targets.js';
-import { lookFor } from './task-end.js';
-import { type TaskEnd, TaskEnds } from './task-ends.js';
+import { tearDownDetachedFrameworks } from './detached-frameworks.js';
+import { describeTarget, findKillTargets, joinFailures, type KillRequest, type KillTarget } from './kill-targets.js';
+import { checkTaskLiveness } from './task-end.js';
+import { type TaskTermination, TaskTerminationTracker } from './task-ends.js';
 
 export interface KillOptions extends ConfirmOptions, KillRequest {
   readonly dryRun: boolean;
@@ -53,30 +53,30 @@ interface KillResult {
 const KILLS_AT_ONCE = 16;
 
 /** Returns the exit status. */
-export async function killTasks(options: KillOptions, session: Session): Promise<number> {
+export async function killTasks(options: KillOptions, session: ClusterSession): Promise<number> {
   const { console } = session;
-  const found = await findTargets(options, session);
-  const over = found.filter(({ task }) => isOver(task));
-  const targets = found.filter(({ task }) => !isOver(task));
+  const found = await findKillTargets(options, session);
+  const over = found.filter(({ task }) => isTerminalOrCompleted(task));
+  const targets = found.filter(({ task }) => !isTerminalOrCompleted(task));
   if (found.length === 0) console.say(`No live task fits "${options.filter ?? ''}".`);
-  if (!(await mayKill(targets, options, session))) return 1;
+  if (!(await confirmKill(targets, options, session))) return 1;
   const results = over.map((target) => resultOf(target, { ended: true, dryRun: options.dryRun }));
   if (!options.json)
     for (const target of over)
-      await console.print(`${target.task.task_id.value} had ended already: ${taskStateWord(target.task.state)}\n`);
-  if (options.dryRun) results.push(...(await judgeKills(targets, options, session)));
+      await console.print(`${target.task.task_id.value} had ended already: ${taskStateLabel(target.task.state)}\n`);
+  if (options.dryRun) results.push(...(await dryRunKills(targets, options, session)));
   else {
-    const killing = new Killing(targets, options, session);
+    const killing = new KillOperation(targets, options, session);
     results.push(...(await killing.run()));
     if (killing.signal !== undefined) return 128 + killing.signal;
-    if (options.wait) await endDetachedFrameworks(found, session);
+    if (options.wait) await tearDownDetachedFrameworks(found, session);
   }
   if (options.json) await console.print(`${JSON.stringify(results, null, 2)}\n`);
   return 0;
 }
 
 /** Prompts for confirmation, except for a single, exactly named task in a context that does not require it. */
-async function mayKill(targets: readonly KillTarget[], options: KillOptions, session: Session): Promise<boolean> {
+async function confirmKill(targets: readonly KillTarget[], options: KillOptions, session: ClusterSession): Promise<boolean> {
   if (options.dryRun || targets.length === 0) return true;
   const guesses = targets.filter(({ guessedFrom }) => guessedFrom !== undefined);
   const isNamed = targets.length === 1 && options.filter === undefined && guesses.length === 0;
@@ -98,18 +98,18 @@ function describeGuesses([first, ...others]: readonly KillTarget[]): string {
   return sanitize(`"${first.guessedFrom}" is only a part of ${first.task.task_id.value}${more}. `);
 }
 
-async function judgeKills(
+async function dryRunKills(
   targets: readonly KillTarget[],
   { json }: KillOptions,
-  session: Session,
+  session: ClusterSession,
 ): Promise<readonly KillResult[]> {
   const { waits, refused } = await sendKills(targets, session, true);
-  const judged = targets.filter(({ key }) => !refused.has(key));
+  const accepted = targets.filter(({ key }) => !refused.has(key));
   if (!json)
-    for (const target of judged)
+    for (const target of accepted)
       await session.console.print(`would kill ${describeTarget(target)}${waits.has(target.key) ? WAITS : ''}\n`);
   if (refused.size > 0) throw joinFailures([...refused.values()]);
-  return judged.map((target) => resultOf(target, { dryRun: true, waitsForAgent: waits.has(target.key) }));
+  return accepted.map((target) => resultOf(target, { dryRun: true, waitsForAgent: waits.has(target.key) }));
 }
 
 const WAITS = ', once its agent is back';
@@ -123,13 +123,13 @@ interface SentKills {
 }
 
 /** Error codes that concern a single task and must not abort the wait for the others. */
-const OF_ONE_TASK: ReadonlySet<MesoErrorCode> = new Set(['REFUSED', 'NOT_FOUND']);
+const PER_TASK_ERROR_CODES: ReadonlySet<MesoErrorCode> = new Set(['REFUSED', 'NOT_FOUND']);
 
 /**
  * Sends all kills, treating an already terminated task as a success. Rejects on errors that are not specific to one
  * task.
  */
-async function sendKills(targets: readonly KillTarget[], { client }: Session, dryRun: boolean): Promise<SentKills> {
+async function sendKills(targets: readonly KillTarget[], { client }: ClusterSession, dryRun: boolean): Promise<SentKills> {
   const waits = new Set<string>();
   const refused = new Map<string, unknown>();
   const failures: unknown[] = [];
@@ -141,7 +141,7 @@ async function sendKills(targets: readonly KillTarget[], { client }: Session, dr
         const answer = await client.killTask({ framework_id, task_id, dry_run: dryRun });
         if (answer.waits_for_agent === true) waits.add(target.key);
       } catch (error) {
-        if (!(error instanceof MesoError) || !OF_ONE_TASK.has(error.code))
+        if (!(error instanceof MesoError) || !PER_TASK_ERROR_CODES.has(error.code))
           failures.push(unknownOutcomeOf(error, target));
         else if (!(await hasEnded(target, client))) refused.set(target.key, error);
       }
@@ -158,7 +158,7 @@ async function sendKills(targets: readonly KillTarget[], { client }: Session, dr
  */
 async function warnOfForcedKills(
   results: readonly KillResult[],
-  { client, console, timeoutMs }: Session,
+  { client, console, timeoutMs }: ClusterSession,
 ): Promise<void> {
   const queue = results.filter(({ state }) => state === 'TASK_KILLED');
   const worker = async (signal: AbortSignal): Promise<void> => {
@@ -179,11 +179,11 @@ async function warnOfForcedKills(
 }
 
 /** Whether the task terminated between the lookup and the kill request. */
-async function hasEnded({ task }: KillTarget, client: Session['client']): Promise<boolean> {
+async function hasEnded({ task }: KillTarget, client: ClusterSession['client']): Promise<boolean> {
   const { framework_id, task_id } = task;
   const { matches = [] } = await client.find({ kind: 'TASKS', reference: task_id.value, framework_id, limit: 1 });
   const now = matches[0]?.task;
-  return now === undefined || now.task_id.value !== task_id.value || isOver(now);
+  return now === undefined || now.task_id.value !== task_id.value || isTerminalOrCompleted(now);
 }
 
 /** Suggests checking the task after a lost response. Repeating a kill is harmless, but that is the user's decision. */
@@ -194,11 +194,11 @@ function unknownOutcomeOf(error: unknown, { task }: KillTarget): unknown {
 }
 
 /** Sends the kills and waits for the tasks to terminate. */
-class Killing {
+class KillOperation {
   readonly #targets: ReadonlyMap<string, KillTarget>;
   readonly #options: KillOptions;
-  readonly #session: Session;
-  readonly #ends: TaskEnds;
+  readonly #session: ClusterSession;
+  readonly #ends: TaskTerminationTracker;
   readonly #over = sharedController();
   readonly #results = new Map<string, KillResult>();
   #refused: ReadonlyMap<string, unknown> = new Map();
@@ -206,11 +206,11 @@ class Killing {
   /** Number of the signal that interrupted the wait, if any. */
   signal: number | undefined;
 
-  constructor(targets: readonly KillTarget[], options: KillOptions, session: Session) {
+  constructor(targets: readonly KillTarget[], options: KillOptions, session: ClusterSession) {
     this.#targets = new Map(targets.map((target) => [target.key, target]));
     this.#options = options;
     this.#session = session;
-    this.#ends = new TaskEnds(targets.map(({ task }) => task));
+    this.#ends = new TaskTerminationTracker(targets.map(({ task }) => task));
   }
 
   async run(): Promise<readonly KillResult[]> {
@@ -237,7 +237,7 @@ class Killing {
       return [];
     }
     await warnOfForcedKills([...this.#results.values()], this.#session);
-    if (!this.#isSent && this.#ends.pending.size > 0) throw tooLate('the list of tasks', this.#session.timeoutMs);
+    if (!this.#isSent && this.#ends.pending.size > 0) throw responseTimeoutError('the list of tasks', this.#session.timeoutMs);
     if (this.#ends.pending.size > 0) throw this.#lateError();
     if (this.#refused.size > 0) throw joinFailures([...this.#refused.values()]);
     return [...this.#targets.keys()].flatMap((key) => this.#results.get(key) ?? []);
@@ -246,20 +246,20 @@ class Killing {
   async #sendOnly(): Promise<readonly KillResult[]> {
     const targets = [...this.#targets.values()];
     const { waits, refused } = await sendKills(targets, this.#session, false);
-    const told = targets.filter(({ key }) => !refused.has(key));
-    for (const target of told) {
+    const sent = targets.filter(({ key }) => !refused.has(key));
+    for (const target of sent) {
       const text = `${target.task.task_id.value} is told to end${waits.has(target.key) ? WAITS : ''}`;
       if (!this.#options.json) await this.#session.console.print(`${text}\n`);
     }
     if (refused.size > 0) throw joinFailures([...refused.values()]);
-    return told.map((target) => resultOf(target, { waitsForAgent: waits.has(target.key) }));
+    return sent.map((target) => resultOf(target, { waitsForAgent: waits.has(target.key) }));
   }
 
   async #watch(progress: Progress): Promise<void> {
     const { client, console } = this.#session;
     for await (const event of client.watch({ kinds: ['TASKS'] }, this.#over.signal)) {
       if (event.type === 'DISCONNECTED') {
-        console.say(lostText(event.error.message, event.retryInMs));
+        console.say(formatReconnectNotice(event.error.message, event.retryInMs));
         continue;
       }
       // If one missing task may still run, agents are still reregistering. Recheck the others at the next heartbeat.
@@ -267,7 +267,7 @@ class Killing {
       for (const end of this.#ends.take(event)) {
         mayRun ||= event.tasks_removed === undefined && (await this.#mayRun(end));
         if (mayRun && end.task === undefined) this.#ends.expect(end.key);
-        else await this.#tell(end);
+        else await this.#reportTermination(end);
       }
       progress.update(this.#progressText());
       if (event.type === 'SNAPSHOT_END' && !this.#isSent) await this.#send();
@@ -276,10 +276,10 @@ class Killing {
   }
 
   /** Whether a missing task may still be running on an agent that has not reregistered with a new leader. */
-  async #mayRun({ key, task }: TaskEnd): Promise<boolean> {
+  async #mayRun({ key, task }: TaskTermination): Promise<boolean> {
     const target = this.#targets.get(key);
     if (task !== undefined || target === undefined) return false;
-    return (await lookFor(target.task, this.#session, this.#over.signal)).isAwaited;
+    return (await checkTaskLiveness(target.task, this.#session, this.#over.signal)).isAwaited;
   }
 
   async #send(): Promise<void> {
@@ -297,14 +297,14 @@ class Killing {
     }
   }
 
-  async #tell({ key, task }: TaskEnd): Promise<void> {
+  async #reportTermination({ key, task }: TaskTermination): Promise<void> {
     const target = this.#targets.get(key);
     if (target === undefined) return;
     const last = task ?? target.task;
     this.#results.set(key, resultOf({ ...target, task: last }, { ended: true }));
     if (this.#options.json) return;
-    const cause = task === undefined ? '' : causeOf(task);
-    const state = task === undefined ? 'no longer known' : taskStateWord(task.state);
+    const cause = task === undefined ? '' : taskCauseLabel(task);
+    const state = task === undefined ? 'no longer known' : taskStateLabel(task.state);
     const why = cause === '' || task?.state === 'TASK_KILLED' ? '' : ` (${cause})`;
     await this.#session.console.print(`${last.task_id.value} ended: ${state}${why}\n`);
   }
@@ -343,7 +343,7 @@ function describeOnly(targets: ReadonlyMap<string, KillTarget>): string {
 
 function resultOf(
   { task, hostname, frameworkName }: KillTarget,
-  facts: { readonly ended?: boolean; readonly waitsForAgent?: boolean; readonly dryRun?: boolean },
+  outcome: { readonly ended?: boolean; readonly waitsForAgent?: boolean; readonly dryRun?: boolean },
 ): KillResult {
   return {
     id: task.task_id.value,
@@ -351,8 +351,8 @@ function resultOf(
     framework_name: frameworkName === '' ? null : frameworkName,
     state: task.state,
     hostname: hostname === '' ? null : hostname,
-    ended: facts.ended ?? false,
-    waits_for_agent: facts.waitsForAgent ?? false,
-    dry_run: facts.dryRun ?? false,
+    ended: outcome.ended ?? false,
+    waits_for_agent: outcome.waitsForAgent ?? false,
+    dry_run: outcome.dryRun ?? false,
   };
 }

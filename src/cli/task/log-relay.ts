@@ -30,12 +30,12 @@ export interface LogRelayOptions {
   readonly onDenied?: ((error: MesoError) => void) | undefined;
 }
 
-const LIVELY_POLL_MS = 60;
+const ACTIVE_POLL_MS = 60;
 const IDLE_POLL_MS = 250;
 /** Up to this many relays poll at the full rate. */
-const FREE_READERS = 5;
+const MAX_FULL_RATE_READERS = 5;
 /** Time without output after which polling slows down. */
-const LIVELY_FOR_MS = 2_000;
+const IDLE_AFTER_MS = 2_000;
 /** How long to retry an unreachable agent for the remaining output of a terminated task. */
 const DRAIN_DEADLINE_MS = 15_000;
 /** An agent that is recovering may deny access for a moment. */
@@ -45,7 +45,7 @@ const RETRY = { firstMs: 100, maxMs: 2_000 };
 export class LogRelay {
   readonly #options: LogRelayOptions;
   readonly #ended = new AbortController();
-  readonly #leaving = new AbortController();
+  readonly #stopping = new AbortController();
   readonly #copies: Promise<unknown>;
   #hasLost = false;
 
@@ -68,7 +68,7 @@ export class LogRelay {
 
   /** Stops without reading the remaining output. */
   async stop(): Promise<void> {
-    this.#leaving.abort();
+    this.#stopping.abort();
     await this.drain();
   }
 
@@ -82,7 +82,7 @@ export class LogRelay {
       path: `${sandbox}/${name}`,
       fallback: follower,
       onLoss: () => this.#lose(`the agent could not record all of the task's ${name}: ${causes}`),
-      signal: this.#leaving.signal,
+      signal: this.#stopping.signal,
     });
     await this.#pump(name, log).finally(() => log.detach());
   }
@@ -93,7 +93,7 @@ export class LogRelay {
     let hasSandbox = false;
     let lastDataMs = nowMs();
     let drainStartedMs: number | undefined;
-    while (!this.#leaving.signal.aborted) {
+    while (!this.#stopping.signal.aborted) {
       const isFinal = this.#ended.signal.aborted;
       if (isFinal) drainStartedMs ??= nowMs();
       try {
@@ -115,14 +115,14 @@ export class LogRelay {
           this.#lose(`the rest of the task's ${name} could not be read: ${messageOf(error)}`);
           return;
         }
-        await pause(retry.nextMs(), isFinal ? this.#leaving.signal : this.#ended.signal);
+        await pause(retry.nextMs(), isFinal ? this.#stopping.signal : this.#ended.signal);
       }
     }
   }
 
   #pollMs(silentMs: number): number {
-    const crowd = Math.max(1, (this.#options.readers ?? 1) / FREE_READERS);
-    return crowd * (silentMs < LIVELY_FOR_MS ? LIVELY_POLL_MS : IDLE_POLL_MS);
+    const crowd = Math.max(1, (this.#options.readers ?? 1) / MAX_FULL_RATE_READERS);
+    return crowd * (silentMs < IDLE_AFTER_MS ? ACTIVE_POLL_MS : IDLE_POLL_MS);
   }
 
   #lose(text: string): void {
@@ -132,7 +132,7 @@ export class LogRelay {
 
   #source(): FileSource {
     const { agent, sandbox } = this.#options;
-    const signal = this.#leaving.signal;
+    const signal = this.#stopping.signal;
     return {
       list: () => agent.listFiles(sandbox, signal),
       read: (name, offset) => agent.readFile(`${sandbox}/${name}`, offset, undefined, signal),

@@ -4,7 +4,7 @@
  */
 import { escapeControls } from '../../base/text/sanitize.js';
 import { type Interrupts, SIGPIPE_NUMBER } from '../interrupts.js';
-import { lostOutput } from '../lost-output.js';
+import { stdoutWriteError } from '../lost-output.js';
 
 export interface Output {
   write(stream: 'stdout' | 'stderr', data: Uint8Array): Promise<void>;
@@ -17,7 +17,7 @@ export function openOutput(interrupts: Interrupts): Output {
   const say = (line: string) =>
     void process.stderr.write(`mesoctl: ${escapeControls(line)}${process.stdin.isRaw ? '\r' : ''}\n`);
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-    if (!isClosed && error.code !== 'EPIPE') say(lostOutput(error).message);
+    if (!isClosed && error.code !== 'EPIPE') say(stdoutWriteError(error).message);
     isClosed = true;
     interrupts.raise(SIGPIPE_NUMBER);
   });

@@ -10,7 +10,7 @@ export interface TerminalSize {
   readonly columns: number;
 }
 
-export interface LoanOptions {
+export interface TerminalPassthroughOptions {
   /** Whether to forward all keys, including Ctrl-C. Otherwise they keep their local meaning. */
   readonly hasKeys: boolean;
   /** Whether to force a redraw, because the program drew its screen before this client attached. */
@@ -37,7 +37,7 @@ export function variablesOfTerminal(env: NodeJS.ProcessEnv = process.env): Reado
  * Configures the terminal for the remote program and returns a function that restores it. Node also restores it on
  * exit.
  */
-export async function lendTerminal(input: SessionInput, { hasKeys, paintsAnew }: LoanOptions): Promise<() => void> {
+export async function startTerminalPassthrough(input: SessionInput, { hasKeys, paintsAnew }: TerminalPassthroughOptions): Promise<() => void> {
   const { stdin, stdout } = process;
   const onResize = () => {
     const size = sizeOfTerminal();
@@ -49,7 +49,7 @@ export async function lendTerminal(input: SessionInput, { hasKeys, paintsAnew }:
     await runAttached('stty', ['-opost'], process.env).ended.catch(() => undefined);
   }
   stdout.on('resize', onResize);
-  const repaint = paintsAnew ? askToRepaint(input, onResize) : undefined;
+  const repaint = paintsAnew ? forceRedraw(input, onResize) : undefined;
   return () => {
     clearTimeout(repaint);
     stdout.off('resize', onResize);
@@ -58,9 +58,9 @@ export async function lendTerminal(input: SessionInput, { hasKeys, paintsAnew }:
 }
 
 /** Forces a redraw by briefly changing the terminal size. */
-function askToRepaint(input: SessionInput, tellSize: () => void): NodeJS.Timeout | undefined {
+function forceRedraw(input: SessionInput, sendSize: () => void): NodeJS.Timeout | undefined {
   const size = sizeOfTerminal();
   if (size === undefined) return undefined;
   input.resize(Math.max(1, size.rows - 1), size.columns);
-  return setTimeout(tellSize, REPAINT_MS);
+  return setTimeout(sendSize, REPAINT_MS);
 }

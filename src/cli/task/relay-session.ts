@@ -4,16 +4,16 @@ import {
   openOutput,
   SessionInput,
   type SessionOutput,
-  type SessionPlace,
+  type SessionEndpoint,
 } from '../../client/container-session.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { DetachKeys } from './detach-keys.js';
 import type { Output } from './output.js';
-import { lendTerminal } from './own-terminal.js';
+import { startTerminalPassthrough } from './own-terminal.js';
 import { TerminalModes } from './terminal-modes.js';
 
-export interface SessionJob {
-  readonly address: SessionPlace;
+export interface RelaySessionOptions {
+  readonly address: SessionEndpoint;
   readonly containerId: mesos.ContainerID;
   /** The agent call that launches the program or attaches to a running one. */
   readonly call: OutputCall;
@@ -43,7 +43,7 @@ export type SessionOutcome = 'ended' | 'detached' | 'left';
 const CTRL_D = Buffer.of(4);
 
 /** Runs the session. Throws the agent's rejection, or CONNECTION_LOST. */
-export async function relaySession(job: SessionJob): Promise<SessionOutcome> {
+export async function relaySession(job: RelaySessionOptions): Promise<SessionOutcome> {
   const over = new AbortController();
   const signal = AbortSignal.any([job.leave, over.signal]);
   const output = await openOutput(job.address, job.call, signal).catch((error: unknown) => {
@@ -60,27 +60,27 @@ export async function relaySession(job: SessionJob): Promise<SessionOutcome> {
           // A lost connection is reported through the output stream instead.
           if (why === 'taken') job.onInputTaken?.();
         });
-  const loan = { hasKeys: job.input === 'passed-on', paintsAnew: job.paintsAnew === true };
-  const giveBack = input === undefined || !job.hasTerminal ? undefined : await lendTerminal(input, loan);
+  const passthrough = { hasKeys: job.input === 'passed-on', paintsAnew: job.paintsAnew === true };
+  const restoreTerminal = input === undefined || !job.hasTerminal ? undefined : await startTerminalPassthrough(input, passthrough);
   const detachKeys = job.hasTerminal && process.stdin.isTTY && job.canDetach !== false ? new DetachKeys() : undefined;
   const stopReading = input === undefined ? undefined : feed(input, job, detachKeys, () => keys.abort());
   const modes = job.hasTerminal ? new TerminalModes() : undefined;
   try {
-    return await show(output, job, keys.signal, modes);
+    return await copyOutput(output, job, keys.signal, modes);
   } finally {
     stopReading?.();
     const undo = modes?.undo() ?? '';
     if (undo !== '') await job.write('stdout', Buffer.from(undo));
-    giveBack?.();
+    restoreTerminal?.();
     input?.close();
     over.abort();
   }
 }
 
 /** Copies output until the stream closes or the user detaches or interrupts. */
-async function show(
+async function copyOutput(
   output: AsyncGenerator<SessionOutput>,
-  { leave, write }: SessionJob,
+  { leave, write }: RelaySessionOptions,
   detach: AbortSignal,
   modes: TerminalModes | undefined,
 ): Promise<SessionOutcome> {
@@ -105,7 +105,7 @@ async function show(
  * Forwards only stdin, for a program whose output is read elsewhere. Calls `onFailure` if input is lost. Returns a stop
  * function.
  */
-export function passOnInput(address: SessionPlace, containerId: mesos.ContainerID, onFailure: () => void): () => void {
+export function forwardStdin(address: SessionEndpoint, containerId: mesos.ContainerID, onFailure: () => void): () => void {
   const input = new SessionInput(address, containerId, onFailure);
   const stopReading = feed(input, { hasTerminal: false, input: 'passed-on' });
   return () => {
@@ -117,7 +117,7 @@ export function passOnInput(address: SessionPlace, containerId: mesos.ContainerI
 /** Forwards stdin to `input` and returns a stop function. */
 function feed(
   input: SessionInput,
-  { hasTerminal, input: kind }: Pick<SessionJob, 'hasTerminal' | 'input'>,
+  { hasTerminal, input: kind }: Pick<RelaySessionOptions, 'hasTerminal' | 'input'>,
   keys?: DetachKeys,
   onDetach: () => void = () => undefined,
 ): () => void {

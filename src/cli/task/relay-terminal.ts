@@ -1,14 +1,14 @@
 /** Relays a task's terminal and reconnects after an agent restart, which the terminal survives. */
 import { MesoError, type MesoErrorCode } from '../../base/error.js';
 import { pause } from '../../client/back-off.js';
-import { relaySession, type SessionJob, type SessionOutcome } from './relay-session.js';
+import { relaySession, type RelaySessionOptions, type SessionOutcome } from './relay-session.js';
 
 /** Errors from an agent that is down, starting or still recovering. */
-const PASSING: ReadonlySet<MesoErrorCode> = new Set(['CONNECTION_LOST', 'OUTCOME_UNKNOWN', 'NO_LEADER']);
+const TRANSIENT_CODES: ReadonlySet<MesoErrorCode> = new Set(['CONNECTION_LOST', 'OUTCOME_UNKNOWN', 'NO_LEADER']);
 const RETRY_MS = 500;
 
 /** Throws the agent's rejection, or CONNECTION_LOST if the first connection fails. */
-export async function relayTerminal(job: SessionJob, say: (line: string) => void): Promise<SessionOutcome> {
+export async function relayTerminal(job: RelaySessionOptions, say: (line: string) => void): Promise<SessionOutcome> {
   const connection = { wasThere: false, isLost: false };
   const onJoined = () => {
     if (connection.isLost) say('the terminal is back');
@@ -20,7 +20,7 @@ export async function relayTerminal(job: SessionJob, say: (line: string) => void
     } catch (error) {
       if (!connection.wasThere || !(error instanceof MesoError)) throw error;
       if (error.code === 'NOT_FOUND') return 'ended';
-      if (!PASSING.has(error.code)) throw error;
+      if (!TRANSIENT_CODES.has(error.code)) throw error;
       if (!connection.isLost) say(`${error.message}; the task goes on, trying again`);
       connection.isLost = true;
       await pause(RETRY_MS, job.leave);

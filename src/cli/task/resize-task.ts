@@ -8,10 +8,10 @@ import { sh } from '../../base/text/shell-word.js';
 import { formatExactAmounts, parseAmount } from '../../offers/resources/amount-text.js';
 import { sanitize } from '../../views/text/width.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
-import { badFlag, checkFlag } from '../bad-flag.js';
-import { findOne, TASK_REFERENCE } from '../cluster/find-one.js';
+import { invalidFlagError, checkFlag } from '../bad-flag.js';
+import { resolveReference, TASK_REFERENCE } from '../cluster/find-one.js';
 import { outcomeUnknown } from '../cluster/outcome-unknown.js';
-import { type Session, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
+import { type ClusterSession, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
 import { frameworkIdOf } from '../show/show-one.js';
 
 export interface ResizeFlags extends SessionFlags {
@@ -52,7 +52,7 @@ export async function runResize(reference: string, flags: ResizeFlags): Promise<
 function amountFrom(name: 'cpus' | 'mem', text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
   const amount = checkFlag(`--${name}`, parseAmount(name, text));
-  if (amount === 0) throw badFlag(`--${name}`, 'a task that runs needs more than 0');
+  if (amount === 0) throw invalidFlagError(`--${name}`, 'a task that runs needs more than 0');
   return amount;
 }
 
@@ -61,12 +61,12 @@ export interface ResizeOptions extends Pick<ResizeFlags, 'dry-run' | 'framework'
   readonly mem_mb: number | undefined;
 }
 
-export async function resizeTask(reference: string, options: ResizeOptions, session: Session): Promise<void> {
+export async function resizeTask(reference: string, options: ResizeOptions, session: ClusterSession): Promise<void> {
   const { client, console, timeoutMs } = session;
   const { cpus, 'dry-run': dry_run, framework, json, mem_mb } = options;
   const result = await withinTimeout(timeoutMs, 'the new size', async (signal): Promise<ResizeResult> => {
     const frameworkId = await frameworkIdOf(session, framework, signal);
-    const found = await findOne(client, TASK_REFERENCE, reference, { signal, frameworkId, isCareful: true });
+    const found = await resolveReference(client, TASK_REFERENCE, reference, { signal, frameworkId, isCareful: true });
     if (found.task === undefined) throw new MesoError('PROTOCOL', 'the master answered FIND without a task');
     const { framework_id, task_id } = found.task;
     const { after, before } = await client

@@ -4,9 +4,9 @@
  */
 
 import { sharedSignal } from '../../base/system/shared-signal.js';
-import { openAgent } from '../../client/agent-place.js';
+import { createAgentClient } from '../../client/agent-place.js';
 import type { OperatorClient } from '../../client/operator-client.js';
-import { sandboxOf } from '../../views/facts/task-detail.js';
+import { taskSandboxPath } from '../../views/facts/task-detail.js';
 import type { Agent, Task } from '../../wire/gen/mesoctl-api.js';
 
 type Client = Pick<OperatorClient, 'accessToAgent' | 'find'>;
@@ -14,7 +14,7 @@ type Client = Pick<OperatorClient, 'accessToAgent' | 'find'>;
 /** Maximum number of matches that FIND returns. */
 const MAX_AGENTS = 100;
 const AGENT_TIMEOUT_MS = 3_000;
-const AWAY: ReadonlySet<Agent['state']> = new Set(['DISCONNECTED', 'UNREACHABLE', 'RECOVERED'] as const);
+const UNAVAILABLE_STATES: ReadonlySet<Agent['state']> = new Set(['DISCONNECTED', 'UNREACHABLE', 'RECOVERED'] as const);
 const NO_OUTCOME = 'The task has ended, and only its sandbox is left. Its outcome is no longer recorded.';
 
 /** Returns `task` with its agent and outcome, or undefined if no agent shows the caller its sandbox. */
@@ -23,9 +23,9 @@ export async function searchAgents(client: Client, task: Task, signal: AbortSign
   const { matches = [] } = await client.find(request, { signal });
   const finished = new AbortController();
   const either = sharedSignal(AbortSignal.any([signal, finished.signal]));
-  const agents = matches.flatMap(({ agent }) => (agent === undefined || AWAY.has(agent.state) ? [] : [agent]));
+  const agents = matches.flatMap(({ agent }) => (agent === undefined || UNAVAILABLE_STATES.has(agent.state) ? [] : [agent]));
   try {
-    return await Promise.any(agents.map((agent) => askAgent(client, agent, task, either)));
+    return await Promise.any(agents.map((agent) => searchAgent(client, agent, task, either)));
   } catch {
     return undefined;
   } finally {
@@ -34,11 +34,11 @@ export async function searchAgents(client: Client, task: Task, signal: AbortSign
 }
 
 /** Rejects unless the agent has the sandbox. */
-async function askAgent(client: Client, agent: Agent, task: Task, signal: AbortSignal): Promise<Task | undefined> {
+async function searchAgent(client: Client, agent: Agent, task: Task, signal: AbortSignal): Promise<Task | undefined> {
   const { agent_id, ip: host, port } = agent;
-  const path = sandboxOf({ task: { ...task, agent_id } });
+  const path = taskSandboxPath({ task: { ...task, agent_id } });
   if (host === undefined || port === undefined || path === undefined) throw new Error('the agent has no address');
-  const connection = openAgent(client, { agentId: agent_id.value, host, port }, { timeoutMs: AGENT_TIMEOUT_MS });
+  const connection = createAgentClient(client, { agentId: agent_id.value, host, port }, { timeoutMs: AGENT_TIMEOUT_MS });
   try {
     await connection.listFiles(path, signal);
     const { get_tasks: known = {} } = await connection.call({ type: 'GET_TASKS' }, signal);

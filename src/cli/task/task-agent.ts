@@ -1,11 +1,11 @@
 /** Looks up a task's agent on the master. */
 import type { Agent, Response_Match } from '../../wire/gen/mesoctl-api.js';
-import { type Session, withinTimeout } from '../cluster/session.js';
+import { type ClusterSession, withinTimeout } from '../cluster/session.js';
 
 /** Returns the agent even if it is unreachable. Undefined if it was removed or the task never had one. */
 export async function findAgentOf(
   { agent, task }: Response_Match,
-  { client, timeoutMs }: Pick<Session, 'client' | 'timeoutMs'>,
+  { client, timeoutMs }: Pick<ClusterSession, 'client' | 'timeoutMs'>,
 ): Promise<Agent | undefined> {
   if (agent !== undefined || task?.agent_id === undefined) return agent;
   const reference = task.agent_id.value;

@@ -2,22 +2,22 @@
 
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
-import { type ReachedAgent, reachAgent } from '../../client/agent-place.js';
-import { taskStateWord } from '../../views/facts/task.js';
-import { containerOf } from '../../views/facts/task-detail.js';
+import { type AgentEndpointWithAccess, withAgentAccess } from '../../client/agent-place.js';
+import { taskStateLabel } from '../../views/facts/task.js';
+import { taskContainerId } from '../../views/facts/task-detail.js';
 import { sanitize } from '../../views/text/width.js';
 import type { Task } from '../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { isOver } from '../../wire/task-state.js';
-import { findOne, TASK_REFERENCE } from '../cluster/find-one.js';
-import { type Session, withinTimeout } from '../cluster/session.js';
+import { isTerminalOrCompleted } from '../../wire/task-state.js';
+import { resolveReference, TASK_REFERENCE } from '../cluster/find-one.js';
+import { type ClusterSession, withinTimeout } from '../cluster/session.js';
 import { frameworkIdOf } from '../show/show-one.js';
 import { findAgentOf } from './task-agent.js';
 
 export interface TaskContainer {
   readonly taskId: string;
   readonly hostname: string;
-  readonly address: ReachedAgent;
+  readonly address: AgentEndpointWithAccess;
   readonly containerId: mesos.ContainerID;
   /** Whether the task was launched with a terminal. */
   readonly hasTerminal: boolean;
@@ -30,17 +30,17 @@ export interface TaskReference {
 }
 
 /** Throws NOT_FOUND, AMBIGUOUS, AGENT_UNREACHABLE, or REFUSED if the task is not running. */
-export async function findContainer({ framework, reference }: TaskReference, session: Session): Promise<TaskContainer> {
+export async function findContainer({ framework, reference }: TaskReference, session: ClusterSession): Promise<TaskContainer> {
   const match = await withinTimeout(session.timeoutMs, 'the task', async (signal) => {
     const frameworkId = await frameworkIdOf(session, framework, signal);
-    return findOne(session.client, TASK_REFERENCE, reference, { signal, frameworkId });
+    return resolveReference(session.client, TASK_REFERENCE, reference, { signal, frameworkId });
   });
   const { task } = match;
   if (task === undefined) throw new MesoError('PROTOCOL', 'the master answered FIND without a task');
   const taskId = task.task_id.value;
-  const containerId = containerOf(match);
-  if (isOver(task) || containerId === undefined)
-    throw new MesoError('REFUSED', `${sanitize(taskId)} does not run: it is ${taskStateWord(task.state)}`, {
+  const containerId = taskContainerId(match);
+  if (isTerminalOrCompleted(task) || containerId === undefined)
+    throw new MesoError('REFUSED', `${sanitize(taskId)} does not run: it is ${taskStateLabel(task.state)}`, {
       details: { task: taskId, state: task.state },
       suggestions: [sh`mesoctl task show ${taskId}`],
     });
@@ -53,18 +53,18 @@ export async function findContainer({ framework, reference }: TaskReference, ses
     });
   const hasTerminal = match.task_detail?.container?.tty_info !== undefined;
   const place = { agentId: agent.agent_id.value, host: agent.ip, port: agent.port };
-  return { taskId, hostname, address: reachAgent(session.client, place), containerId, hasTerminal, task };
+  return { taskId, hostname, address: withAgentAccess(session.client, place), containerId, hasTerminal, task };
 }
 
 /**
  * Statuses from agents that lack the call. The first release checks the Accept header first and returns 406 for
  * streams.
  */
-const ANSWERS_OF_OLD_AGENTS: readonly unknown[] = [501, 406];
+const OLD_AGENT_STATUSES: readonly unknown[] = [501, 406];
 
 /** Returns an upgrade error if the agent is too old for the call, and undefined for other failures. */
-export function tooOldError(error: unknown, hostname: string): MesoError | undefined {
-  if (!(error instanceof MesoError) || !ANSWERS_OF_OLD_AGENTS.includes(error.details.status)) return undefined;
+export function agentTooOldError(error: unknown, hostname: string): MesoError | undefined {
+  if (!(error instanceof MesoError) || !OLD_AGENT_STATUSES.includes(error.details.status)) return undefined;
   return new MesoError('REFUSED', `the agent on ${hostname} is too old for this: it must be upgraded first`, {
     cause: error,
     details: error.details,

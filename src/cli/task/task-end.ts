@@ -3,38 +3,38 @@ import { MesoError } from '../../base/error.js';
 import { pause } from '../../client/back-off.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import type { Task } from '../../wire/gen/mesoctl-api.js';
-import { isOver } from '../../wire/task-state.js';
-import type { Session } from '../cluster/session.js';
-import { lostText } from '../list/follow.js';
-import { TaskEnds } from './task-ends.js';
+import { isTerminalOrCompleted } from '../../wire/task-state.js';
+import type { ClusterSession } from '../cluster/session.js';
+import { formatReconnectNotice } from '../list/follow.js';
+import { TaskTerminationTracker } from './task-ends.js';
 import { outcomeOf, type TaskOutcome } from './task-outcome.js';
 
 /** Poll interval for a task whose agent may not have reregistered with a new leader yet. */
-const LOOK_AGAIN_MS = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 /** Maximum number of matches to fetch, since FIND also matches ID prefixes and suffixes. */
 const MAX_ALIKE = 10;
 
 /** Resolves with the terminated task, or with undefined if interrupted or if the master no longer knows it. */
-export async function endOf(task: Task, session: EndSession, interrupt: AbortSignal): Promise<Task | undefined> {
-  if (isOver(task)) return task;
+export async function waitForTermination(task: Task, session: EndSession, interrupt: AbortSignal): Promise<Task | undefined> {
+  if (isTerminalOrCompleted(task)) return task;
   while (!interrupt.aborted) {
     const ended = await nextEnd(task, session, interrupt);
     if (ended !== undefined || interrupt.aborted) return ended;
-    const { isAwaited, found } = await lookFor(task, session, interrupt);
+    const { isAwaited, found } = await checkTaskLiveness(task, session, interrupt);
     if (!isAwaited) return found;
-    await pause(LOOK_AGAIN_MS, interrupt);
+    await pause(POLL_INTERVAL_MS, interrupt);
   }
   return undefined;
 }
 
-type EndSession = Pick<Session<Pick<OperatorClient, 'find' | 'watch'>>, 'client' | 'console'>;
+type EndSession = Pick<ClusterSession<Pick<OperatorClient, 'find' | 'watch'>>, 'client' | 'console'>;
 
 /** Watches the event stream for the termination. Returns undefined if the task is missing or the user interrupts. */
 async function nextEnd(task: Task, { client, console }: EndSession, interrupt: AbortSignal): Promise<Task | undefined> {
-  const ends = new TaskEnds([task]);
+  const ends = new TaskTerminationTracker([task]);
   for await (const event of client.watch({ kinds: ['TASKS'] }, interrupt)) {
     if (event.type === 'DISCONNECTED') {
-      console.say(lostText(event.error.message, event.retryInMs));
+      console.say(formatReconnectNotice(event.error.message, event.retryInMs));
       continue;
     }
     const [end] = ends.take(event);
@@ -47,7 +47,7 @@ async function nextEnd(task: Task, { client, console }: EndSession, interrupt: A
  * Looks up a task and whether it may still be running (`isAwaited`). An unknown task may be, until all agents have
  * reregistered.
  */
-export async function lookFor(
+export async function checkTaskLiveness(
   { framework_id, task_id }: Task,
   { client }: { readonly client: Pick<OperatorClient, 'find'> },
   signal: AbortSignal,
@@ -56,7 +56,7 @@ export async function lookFor(
     const request = { kind: 'TASKS', reference: task_id.value, framework_id, limit: MAX_ALIKE } as const;
     const { awaited_agents = 0, matches = [] } = await client.find(request, { signal });
     const found = matches.find((match) => match.task?.task_id.value === task_id.value)?.task;
-    if (found !== undefined) return { isAwaited: !isOver(found), found };
+    if (found !== undefined) return { isAwaited: !isTerminalOrCompleted(found), found };
     return { isAwaited: awaited_agents > 0 };
   } catch (error) {
     if (error instanceof MesoError) return { isAwaited: true };
@@ -65,7 +65,7 @@ export async function lookFor(
 }
 
 /** Waits for the task to terminate and converts its state into an exit status. */
-export async function findOutcome(task: Task, session: Session, interrupt: AbortSignal): Promise<TaskOutcome> {
-  const { message, reason, state, task_id } = (await endOf(task, session, interrupt)) ?? task;
+export async function waitForTaskOutcome(task: Task, session: ClusterSession, interrupt: AbortSignal): Promise<TaskOutcome> {
+  const { message, reason, state, task_id } = (await waitForTermination(task, session, interrupt)) ?? task;
   return outcomeOf({ message, reason, state, task_id });
 }

@@ -6,14 +6,14 @@
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import type { Event } from '../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { isOver } from '../../wire/task-state.js';
+import { isTerminalOrCompleted } from '../../wire/task-state.js';
 
 export interface TaskKey {
   readonly framework_id: mesos.FrameworkID;
   readonly task_id: mesos.TaskID;
 }
 
-export interface TaskEnd {
+export interface TaskTermination {
   readonly key: string;
   /** The terminated task, or undefined if the master no longer knows it. */
   readonly task: api.Task | undefined;
@@ -23,7 +23,7 @@ export function keyOf({ framework_id, task_id }: TaskKey): string {
   return `${framework_id.value}/${task_id.value}`;
 }
 
-export class TaskEnds {
+export class TaskTerminationTracker {
   readonly #pending: Set<string>;
   /** Keys of the tasks seen in or since the latest snapshot. */
   #seen = new Set<string>();
@@ -52,8 +52,8 @@ export class TaskEnds {
   }
 
   /** Processes an event and returns the tasks that it shows as terminated. Each is returned once. */
-  take(event: Event): readonly TaskEnd[] {
-    const ends: TaskEnd[] = [];
+  take(event: Event): readonly TaskTermination[] {
+    const ends: TaskTermination[] = [];
     if (event.type === 'SUBSCRIBED') {
       this.#seen = new Set();
       this.#isWhole = false;
@@ -62,7 +62,7 @@ export class TaskEnds {
       const key = keyOf(task);
       if (!this.#pending.has(key)) continue;
       this.#seen.add(key);
-      if (isOver(task)) this.#end(key, task, ends);
+      if (isTerminalOrCompleted(task)) this.#end(key, task, ends);
     }
     for (const removed of event.tasks_removed ?? []) this.#end(keyOf(removed), undefined, ends);
     this.#isWhole ||= event.type === 'SNAPSHOT_END';
@@ -71,7 +71,7 @@ export class TaskEnds {
     return ends;
   }
 
-  #end(key: string, task: api.Task | undefined, ends: TaskEnd[]): void {
+  #end(key: string, task: api.Task | undefined, ends: TaskTermination[]): void {
     if (this.#pending.delete(key)) ends.push({ key, task });
   }
 }

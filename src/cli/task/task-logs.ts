@@ -4,23 +4,23 @@
  */
 import { sh } from '../../base/text/shell-word.js';
 import { type FileSource, LogFollower } from '../../client/log-follower.js';
-import { causeOf, isBadEnd } from '../../views/facts/health.js';
-import { taskStateWord } from '../../views/facts/task.js';
+import { taskCauseLabel, isTaskFailure } from '../../views/facts/health.js';
+import { taskStateLabel } from '../../views/facts/task.js';
 import type { Task } from '../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isTerminal } from '../../wire/task-state.js';
-import type { Session } from '../cluster/session.js';
+import type { ClusterSession } from '../cluster/session.js';
 import { Interrupts } from '../interrupts.js';
 import { openSandbox, type Sandbox, unreadableError } from '../sandbox/open-sandbox.js';
 import type { TaskSource } from './find-task.js';
 import { lastLines } from './last-lines.js';
 import { LogRelay } from './log-relay.js';
 import { openOutput } from './output.js';
-import { endOf } from './task-end.js';
+import { waitForTermination } from './task-end.js';
 
 export type LogName = 'stdout' | 'stderr';
 
-type LogSession = Session & Pick<TaskSource, 'services'>;
+type LogSession = ClusterSession & Pick<TaskSource, 'services'>;
 
 export interface LogOptions {
   readonly reference: string;
@@ -78,7 +78,7 @@ export async function readLogs(options: LogOptions, session: LogSession, target:
 
 interface LogJob extends LogOptions, LogTarget {
   readonly sandbox: Sandbox;
-  readonly session: Session;
+  readonly session: ClusterSession;
 }
 
 /** Copies the logs up to their current size, even if the task keeps writing. */
@@ -159,7 +159,7 @@ async function followLogs(job: LogJob): Promise<void> {
     isAttached: job.attachment !== undefined,
     onDenied,
   });
-  const ended = await endOf(sandbox.task, session, AbortSignal.any([interrupt, denied.signal]));
+  const ended = await waitForTermination(sandbox.task, session, AbortSignal.any([interrupt, denied.signal]));
   if (denied.signal.aborted) {
     await relay.stop();
     throw denied.signal.reason;
@@ -181,11 +181,11 @@ async function followLogs(job: LogJob): Promise<void> {
 }
 
 function endText(task: Task): string {
-  const cause = causeOf(task);
-  const isWanted = task.state === 'TASK_FINISHED' || (task.state === 'TASK_KILLED' && !isBadEnd(task));
+  const cause = taskCauseLabel(task);
+  const isWanted = task.state === 'TASK_FINISHED' || (task.state === 'TASK_KILLED' && !isTaskFailure(task));
   return isTerminal(task.state) && !isWanted && cause !== ''
-    ? `${taskStateWord(task.state)} (${cause})`
-    : taskStateWord(task.state);
+    ? `${taskStateLabel(task.state)} (${cause})`
+    : taskStateLabel(task.state);
 }
 
 function sourceOf({ agent, path }: Sandbox, signal: AbortSignal): FileSource {

@@ -2,15 +2,15 @@
 const ESCAPE = '\u001b';
 
 /** Default values of xterm's private modes. */
-const FIRST_MODES: ReadonlyMap<string, 'h' | 'l'> = new Map([
+const DEFAULT_MODES: ReadonlyMap<string, 'h' | 'l'> = new Map([
   ...['7', '25'].map((mode) => [mode, 'h'] as const),
   // Keyboard and mouse modes.
   ...['1', '9', '1000', '1002', '1003', '1004', '1005', '1006', '1015', '1016', '2004'].map((m) => [m, 'l'] as const),
   // Screen modes are reset last, because the main screen returns in the state in which it was left.
   ...['2026', '47', '1047', '1049'].map((mode) => [mode, 'l'] as const),
 ]);
-const FIRST_KEYPAD = '\u001b>';
-const FIRST_KEYS = '\u001b[>4m';
+const RESET_KEYPAD = '\u001b>';
+const RESET_MODIFY_KEYS = '\u001b[>4m';
 
 /** Matches changes to private modes, the keypad mode and modifyOtherKeys. */
 const CHANGE = new RegExp(String.raw`${ESCAPE}(?:\[\?([\d;]+)([hl])|([=>])|\[>4(?:;(\d?))?m)`, 'g');
@@ -29,20 +29,20 @@ export class TerminalModes {
     this.#unfinished = UNFINISHED.exec(text)?.[0] ?? '';
     for (const [, modes, value, keypad, keys] of text.matchAll(CHANGE)) {
       if (modes !== undefined) for (const mode of modes.split(';')) this.#onMode(mode, value);
-      else if (keypad !== undefined) this.#note(FIRST_KEYPAD, keypad === '=');
-      else this.#note(FIRST_KEYS, Number(keys ?? 0) > 0);
+      else if (keypad !== undefined) this.#note(RESET_KEYPAD, keypad === '=');
+      else this.#note(RESET_MODIFY_KEYS, Number(keys ?? 0) > 0);
     }
   }
 
   /** Returns the sequences that reset all changed modes, or an empty string. */
   undo(): string {
-    const first = [...FIRST_MODES].map(([mode, value]) => sequenceOf(mode, value));
-    const changes = [FIRST_KEYS, FIRST_KEYPAD, ...first].filter((sequence) => this.#changed.has(sequence));
+    const first = [...DEFAULT_MODES].map(([mode, value]) => sequenceOf(mode, value));
+    const changes = [RESET_MODIFY_KEYS, RESET_KEYPAD, ...first].filter((sequence) => this.#changed.has(sequence));
     return changes.length === 0 ? '' : `\u001b[0m${changes.join('')}`;
   }
 
   #onMode(mode: string, value: string | undefined): void {
-    const first = FIRST_MODES.get(mode);
+    const first = DEFAULT_MODES.get(mode);
     if (first !== undefined) this.#note(sequenceOf(mode, first), value !== first);
   }
 

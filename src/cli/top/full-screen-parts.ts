@@ -2,12 +2,12 @@
 
 import { writeFile } from 'node:fs/promises';
 import { systemRandom } from '../../base/system/random.js';
-import { openAgent } from '../../client/agent-place.js';
+import { createAgentClient } from '../../client/agent-place.js';
 import { OperatorClient } from '../../client/operator-client.js';
 import { ClusterFeed } from '../../views/control/cluster-feed.js';
 import { followServiceProblems } from '../../views/control/service-problems.js';
 import type { ViewClock } from '../../views/control/wish.js';
-import { Wishes } from '../../views/control/wishes.js';
+import { CommandDispatcher } from '../../views/control/wishes.js';
 import type { ClusterModel } from '../../views/model/cluster-model.js';
 import { createClusterModel } from '../../views/model/cluster-model.js';
 import { createUi } from '../../views/tui/screens/create-ui.js';
@@ -16,7 +16,7 @@ import type { Ui } from '../../views/tui/ui.js';
 import { readonlyText } from '../context/guard-context.js';
 import type { TopSettings } from './settings.js';
 
-export interface PartsOptions {
+export interface TopComponentOptions {
   readonly settings: TopSettings;
   readonly terminal: Pick<Terminal, 'columns' | 'rows' | 'holdKeys' | 'lend'>;
   readonly clock: ViewClock;
@@ -27,17 +27,17 @@ export interface PartsOptions {
   readonly signal: AbortSignal;
 }
 
-export interface Parts {
+export interface TopComponents {
   readonly model: ClusterModel;
   readonly ui: Ui;
   readonly feed: ClusterFeed;
-  readonly wishes: Wishes;
+  readonly wishes: CommandDispatcher;
 }
 
 /** Time allowed to distinguish a leaderless cluster from an unreachable one. */
 const LEADER_TIMEOUT_MS = 3_000;
 
-export function createParts(options: PartsOptions): Parts {
+export function createTopComponents(options: TopComponentOptions): TopComponents {
   const { settings, terminal, clock, onChange, onAnswer, signal } = options;
   const { columns, rows } = terminal;
   const { access, masters } = settings;
@@ -65,22 +65,22 @@ export function createParts(options: PartsOptions): Parts {
     onChange,
   });
   const reachServices = async (asking: AbortSignal) =>
-    (await import('../../services/client/reach-services.js')).reachServices({ access, client }, asking);
+    (await import('../../services/client/reach-services.js')).findServicesClient({ access, client }, asking);
   void followServiceProblems({ reach: reachServices, clock }, signal, (problems) => {
     model.setServiceProblems(problems);
     onChange(1);
   });
-  const wishes = new Wishes({
+  const wishes = new CommandDispatcher({
     client,
     model,
-    connect: (agent) => openAgent(client, agent),
+    connect: (agent) => createAgentClient(client, agent),
     reachServices,
     ui,
     clock,
     onAnswer,
     reconnect: () => feed.retryNow(),
     save: (name, text) => writeFile(name, text, { flag: 'wx', mode: 0o600 }),
-    openShell: async (wish) => (await import('./open-shell.js')).openShell(wish, client, terminal),
+    openShell: async (command) => (await import('./open-shell.js')).openShell(command, client, terminal),
     signal,
   });
   return { model, ui, feed, wishes };

@@ -5,10 +5,10 @@
 import { setFlagsFromString } from 'node:v8';
 import { systemClock } from '../../base/system/clock.js';
 import { pause } from '../../client/back-off.js';
-import type { Wishes } from '../../views/control/wishes.js';
+import type { CommandDispatcher } from '../../views/control/wishes.js';
 import type { ClusterModel } from '../../views/model/cluster-model.js';
-import { systemSchedule } from '../../views/tui/schedule.js';
-import { type Ending, type Terminal, type TerminalHandlers, withTerminal } from '../../views/tui/terminal.js';
+import { systemTuiTimers } from '../../views/tui/schedule.js';
+import { type TerminalExitReason, type Terminal, type TerminalHandlers, withTerminal } from '../../views/tui/terminal.js';
 import { TopScreen } from '../../views/tui/top-screen.js';
 import { closingLine, firstFrame } from './edge-lines.js';
 import type { TopSettings } from './settings.js';
@@ -25,9 +25,9 @@ const HANGUP_STATUS = 129;
 export async function runFullScreen(settings: TopSettings): Promise<number> {
   setFlagsFromString(HEAP_GROWTH);
   const session = new Session(settings);
-  let ending: Ending;
+  let ending: TerminalExitReason;
   try {
-    ending = await withTerminal(process, systemSchedule, (terminal) => session.start(terminal));
+    ending = await withTerminal(process, systemTuiTimers, (terminal) => session.start(terminal));
   } finally {
     session.close();
   }
@@ -40,7 +40,7 @@ class Session {
   readonly #over = new AbortController();
   #screen: TopScreen | undefined;
   #model: ClusterModel | undefined;
-  #wishes: Wishes | undefined;
+  #dispatcher: CommandDispatcher | undefined;
 
   constructor(settings: TopSettings) {
     this.#settings = settings;
@@ -49,10 +49,10 @@ class Session {
   start(terminal: Terminal): TerminalHandlers {
     const screen = new TopScreen({
       terminal,
-      schedule: systemSchedule,
+      schedule: systemTuiTimers,
       unixMs,
       firstFrame: (columns, rows) => firstFrame(this.#settings.mastersText, columns, rows),
-      onWish: (wish) => this.#wishes?.carryOut(wish),
+      onCommand: (command) => this.#dispatcher?.carryOut(command),
     });
     this.#screen = screen;
     const handlers = screen.start();
@@ -66,9 +66,9 @@ class Session {
   }
 
   async #load(terminal: Terminal, screen: TopScreen): Promise<void> {
-    const { createParts } = await import('./full-screen-parts.js');
+    const { createTopComponents } = await import('./full-screen-parts.js');
     if (this.#over.signal.aborted) return;
-    const { model, ui, feed, wishes } = createParts({
+    const { model, ui, feed, wishes } = createTopComponents({
       settings: this.#settings,
       terminal,
       clock: { unixMs, pause },
@@ -77,8 +77,8 @@ class Session {
       signal: this.#over.signal,
     });
     this.#model = model;
-    this.#wishes = wishes;
-    for (const wish of ui.begin(this.#settings.screen)) wishes.carryOut(wish);
+    this.#dispatcher = wishes;
+    for (const command of ui.begin(this.#settings.screen)) wishes.carryOut(command);
     screen.attach(ui, model);
     feed.run(this.#over.signal).catch((error: unknown) => terminal.fail(error));
     await this.#loadInk(screen);

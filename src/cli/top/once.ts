@@ -4,7 +4,7 @@ import { MesoError } from '../../base/error.js';
 import { systemClock } from '../../base/system/clock.js';
 import { pause } from '../../client/back-off.js';
 import { OperatorClient } from '../../client/operator-client.js';
-import { reachServices } from '../../services/client/reach-services.js';
+import { findServicesClient } from '../../services/client/reach-services.js';
 import { fetchServiceProblems } from '../../views/control/service-problems.js';
 import type { ClusterModel } from '../../views/model/cluster-model.js';
 import { createClusterModel } from '../../views/model/cluster-model.js';
@@ -19,7 +19,7 @@ export async function runOnce(settings: TopSettings): Promise<number> {
   const client = new OperatorClient({ access, masters });
   try {
     const model = await readSnapshot(client, settings.context?.name);
-    const reach = (signal: AbortSignal) => reachServices({ access, client }, signal);
+    const reach = (signal: AbortSignal) => findServicesClient({ access, client }, signal);
     const source = { reach, clock: { unixMs, pause } };
     model.setServiceProblems(await fetchServiceProblems(source, AbortSignal.timeout(SNAPSHOT_DEADLINE_MS)));
     process.stdout.write(`${overviewLines(model, unixMs()).join('\n')}\n`);

@@ -1,7 +1,7 @@
 /** Implements the `e` key of `top`: suspends the UI and runs the equivalent of `mesoctl task exec -it TASK -- sh`. */
 import { systemClock } from '../../base/system/clock.js';
 import type { OperatorClient } from '../../client/operator-client.js';
-import type { ShellWish } from '../../views/control/wish.js';
+import type { OpenShellCommand } from '../../views/control/wish.js';
 import type { Terminal } from '../../views/tui/terminal.js';
 import { openConsole } from '../console.js';
 import { runInContainer } from '../task/exec-task.js';
@@ -13,13 +13,13 @@ const KEYS_HELD_MS = 1_000;
 
 /** Runs the shell and returns a message to show when the UI resumes. Throws if the shell cannot start. */
 export async function openShell(
-  { frameworkId, taskId }: ShellWish,
+  { frameworkId, taskId }: OpenShellCommand,
   client: OperatorClient,
   terminal: Pick<Terminal, 'holdKeys' | 'lend'>,
 ): Promise<string> {
-  let news: string | undefined;
+  let lastMessage: string | undefined;
   const say = (line: string) => {
-    news = line.replace(/^mesoctl: /, '');
+    lastMessage = line.replace(/^mesoctl: /, '');
   };
   const session = {
     client,
@@ -39,7 +39,7 @@ export async function openShell(
     process.stdout.write(`mesoctl: a shell in ${task.taskId} on ${task.hostname}; its end leads back to the screen\n`);
     return runInContainer({ words: ['sh'], interactive: true, tty: true, write }, task, session);
   });
-  return news ?? `The shell in ${task.taskId} ended with status ${exitStatus}.`;
+  return lastMessage ?? `The shell in ${task.taskId} ended with status ${exitStatus}.`;
 }
 
 /** Writes to stdout without error handling, because `top` already exits when the terminal disconnects. */

@@ -7,17 +7,17 @@ import { systemClock } from '../../base/system/clock.js';
 import { systemRandom } from '../../base/system/random.js';
 import { pause } from '../../client/back-off.js';
 import { OperatorClient } from '../../client/operator-client.js';
-import { reachServices } from '../../services/client/reach-services.js';
+import { findServicesClient } from '../../services/client/reach-services.js';
 import { ClusterFeed } from '../../views/control/cluster-feed.js';
 import { followServiceProblems } from '../../views/control/service-problems.js';
 import { createClusterModel } from '../../views/model/cluster-model.js';
-import { changeSentences, heardAll, NOTHING_HEARD } from '../../views/plain/change-sentences.js';
-import { totalsSentences } from '../../views/plain/totals-sentences.js';
+import { announceChanges, currentAnnouncementCursor, INITIAL_ANNOUNCEMENT_CURSOR } from '../../views/plain/change-sentences.js';
+import { announceTotals } from '../../views/plain/totals-sentences.js';
 import { Interrupts, SIGPIPE_NUMBER } from '../interrupts.js';
 import type { TopSettings } from './settings.js';
 
 /** Interval between announcements, slow enough for speech output. */
-const SAY_EVERY_MS = 2_000;
+const ANNOUNCE_INTERVAL_MS = 2_000;
 
 /** Resolves with the exit status. */
 export async function runPlain(settings: TopSettings): Promise<number> {
@@ -37,7 +37,7 @@ export async function runPlain(settings: TopSettings): Promise<number> {
   let hasServiceProblems = false;
   const stop = new AbortController();
   const source = {
-    reach: (signal: AbortSignal) => reachServices({ access, client }, signal),
+    reach: (signal: AbortSignal) => findServicesClient({ access, client }, signal),
     clock: { unixMs, pause },
   };
   void followServiceProblems(source, stop.signal, (problems) => {
@@ -45,7 +45,7 @@ export async function runPlain(settings: TopSettings): Promise<number> {
     hasServiceProblems = true;
   });
   try {
-    say([`connecting to ${settings.mastersText}`]);
+    printLines([`connecting to ${settings.mastersText}`]);
     // Both promises resolve on abort. The feed rejects only on an unexpected error.
     await Promise.race([feed.run(over), narrate()]);
   } finally {
@@ -56,26 +56,26 @@ export async function runPlain(settings: TopSettings): Promise<number> {
   return 128 + (interrupts.first?.signal ?? 0);
 
   async function narrate(): Promise<void> {
-    let heard = NOTHING_HEARD;
+    let heard = INITIAL_ANNOUNCEMENT_CURSOR;
     let hasTotals = false;
     while (!over.aborted) {
       model.tick(unixMs());
       if (!hasTotals && model.connection.kind === 'live') {
         // The totals include the number of problems, so they wait for the first answer about apps and jobs.
-        if (hasServiceProblems) say(totalsSentences(model, unixMs()));
+        if (hasServiceProblems) printLines(announceTotals(model, unixMs()));
         hasTotals = hasServiceProblems;
-        heard = heardAll(model);
+        heard = currentAnnouncementCursor(model);
       } else {
-        const sentences = changeSentences(model, heard, unixMs());
-        say(sentences.lines);
+        const sentences = announceChanges(model, heard, unixMs());
+        printLines(sentences.lines);
         heard = sentences.heard;
       }
-      await pause(hasTotals ? SAY_EVERY_MS : SAY_EVERY_MS / 10, over);
+      await pause(hasTotals ? ANNOUNCE_INTERVAL_MS : ANNOUNCE_INTERVAL_MS / 10, over);
     }
   }
 }
 
-function say(lines: readonly string[]): void {
+function printLines(lines: readonly string[]): void {
   if (lines.length > 0) process.stdout.write(`${lines.join('\n')}\n`);
 }
 

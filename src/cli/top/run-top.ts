@@ -2,13 +2,13 @@
  * Entry point of `mesoctl top`: selects a display mode from the flags and the environment, and loads only that mode.
  */
 import { wantsColor } from '../color.js';
-import { reachCluster, refreshContext } from '../context/reach-cluster.js';
-import { settingsOf, type TopFlags, type TopSettings } from './settings.js';
+import { resolveClusterAccess, refreshContext } from '../context/reach-cluster.js';
+import { resolveTopSettings, type TopFlags, type TopSettings } from './settings.js';
 
 /** Returns the exit status. Throws BAD_INPUT or NOT_FOUND for an invalid cluster selection. */
 export async function runTop(flags: TopFlags): Promise<number> {
-  const cluster = await reachCluster(flags, process.env);
-  const settings = settingsOf(flags, cluster, {
+  const cluster = await resolveClusterAccess(flags, process.env);
+  const settings = resolveTopSettings(flags, cluster, {
     env: process.env,
     stdoutIsTerminal: process.stdout.isTTY === true,
     stdinIsTerminal: process.stdin.isTTY === true,

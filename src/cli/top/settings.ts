@@ -7,8 +7,8 @@ import type { Access } from '../../client/access.js';
 import { type Address, formatAddress } from '../../net/address.js';
 import type { Theme } from '../../views/tui/ui.js';
 import type { ClusterFlags } from '../context/choose-cluster.js';
-import type { Context } from '../context/contexts.js';
-import type { ReachedCluster } from '../context/reach-cluster.js';
+import type { ClusterContext } from '../context/contexts.js';
+import type { ResolvedCluster } from '../context/reach-cluster.js';
 import { isUtf8 } from '../utf8.js';
 
 export const SCREEN_NAMES = [
@@ -38,14 +38,14 @@ export interface TopSettings {
   readonly access: Access | undefined;
   /** Display name of the cluster, such as `prod (m1:5050,m2:5050)`. */
   readonly mastersText: string;
-  readonly context: Context | undefined;
+  readonly context: ClusterContext | undefined;
   /** The flags that selected the cluster. */
   readonly clusterFlags: ClusterFlags;
   readonly theme: Theme;
   readonly screen: ScreenName;
 }
 
-export interface Surroundings {
+export interface TopEnvironment {
   readonly env: NodeJS.ProcessEnv;
   readonly stdoutIsTerminal: boolean;
   readonly stdinIsTerminal: boolean;
@@ -53,27 +53,27 @@ export interface Surroundings {
   readonly wantsColor: boolean;
 }
 
-export function settingsOf(
+export function resolveTopSettings(
   flags: TopFlags,
-  { access, context, masters }: ReachedCluster,
-  around: Surroundings,
+  { access, context, masters }: ResolvedCluster,
+  environment: TopEnvironment,
 ): TopSettings {
   const addresses = masters.map(formatAddress).join(',');
   return {
-    mode: modeOf(flags, around),
+    mode: modeOf(flags, environment),
     masters,
     access,
     mastersText: context === undefined ? addresses : `${context.name} (${addresses})`,
     context,
     clusterFlags: { master: flags.master, context: flags.context },
-    theme: themeOf(flags, around),
+    theme: themeOf(flags, environment),
     screen: flags.screen,
   };
 }
 
 function modeOf(
   { once, plain }: TopFlags,
-  { env, stdoutIsTerminal, stdinIsTerminal }: Surroundings,
+  { env, stdoutIsTerminal, stdinIsTerminal }: TopEnvironment,
 ): TopSettings['mode'] {
   if (once) return 'once';
   if (plain || env.MESOCTL_ACCESSIBLE === '1' || env.INK_SCREEN_READER === 'true') return 'plain';
@@ -87,7 +87,7 @@ function isCi({ CI }: NodeJS.ProcessEnv): boolean {
   return CI !== undefined && CI !== '' && CI !== '0' && CI !== 'false';
 }
 
-function themeOf({ theme, ascii }: TopFlags, { env, wantsColor }: Surroundings): Theme {
+function themeOf({ theme, ascii }: TopFlags, { env, wantsColor }: TopEnvironment): Theme {
   const unicode = !ascii && isUtf8(env);
   if (!wantsColor) return { colors: 'none', unicode };
   if (theme !== 'auto') return { colors: theme, unicode };

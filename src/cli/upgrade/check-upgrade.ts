@@ -8,29 +8,29 @@ import { formatSpan } from '../../base/text/format.js';
 import { pause } from '../../client/back-off.js';
 import { readProductVersion } from '../../daemon/http/version.js';
 import { sanitize } from '../../views/text/width.js';
-import { type Session, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
-import { formatDocument, type OutputForm, outputFormOf } from '../output-form.js';
+import { type ClusterSession, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
+import { formatDocument, type OutputFormat, outputFormatOf } from '../output-form.js';
 import { Progress } from '../progress.js';
-import { judgeUpgrade } from './judge-upgrade.js';
+import { evaluateUpgrade } from './judge-upgrade.js';
 import { findMachine, type ReleasesClient, readReleases } from './read-releases.js';
 import { type UpgradeReport, upgradeRecord, upgradeText } from './upgrade-report.js';
 
 export interface UpgradeCheckFlags extends SessionFlags {
-  readonly output?: Exclude<OutputForm, 'wide' | 'name'> | undefined;
+  readonly output?: Exclude<OutputFormat, 'wide' | 'name'> | undefined;
   readonly json: boolean;
   readonly to?: string | undefined;
   readonly wait: boolean;
 }
 
-type Look = (signal: AbortSignal) => Promise<UpgradeReport>;
+type UpgradeCheck = (signal: AbortSignal) => Promise<UpgradeReport>;
 
 const POLL_MS = 500;
 /** Transient errors caused by a restarting master. */
-const PASSING: ReadonlySet<MesoErrorCode> = new Set(['NO_MASTER', 'NO_LEADER', 'CONNECTION_LOST'] as const);
+const TRANSIENT_CODES: ReadonlySet<MesoErrorCode> = new Set(['NO_MASTER', 'NO_LEADER', 'CONNECTION_LOST'] as const);
 
 /** Checks the whole cluster, or the master or agent called `name`. Returns the exit status. */
 export function checkUpgrade(name: string | undefined, flags: UpgradeCheckFlags): Promise<number> {
-  const form = outputFormOf(flags);
+  const form = outputFormatOf(flags);
   const { to } = flags;
   if (to !== undefined && !isVersion(to))
     throw new MesoError('BAD_INPUT', `--to: "${to}" is no version, such as 1.2.0 or 1.2.0+abc1234`, {
@@ -39,14 +39,14 @@ export function checkUpgrade(name: string | undefined, flags: UpgradeCheckFlags)
   const own = readProductVersion();
   return withSession(flags, async (session) => {
     const { client, console, timeoutMs } = session;
-    const look: Look = async (signal) => {
+    const check: UpgradeCheck = async (signal) => {
       const cluster = await readReleases(client, signal);
       const machine = name === undefined ? undefined : await findMachine(client, name, { cluster, signal });
-      return { cluster, machine, judgement: judgeUpgrade(cluster, { own, to, machine }) };
+      return { cluster, machine, judgement: evaluateUpgrade(cluster, { own, to, machine }) };
     };
     const report = await (flags.wait
-      ? waitForTurn(look, session)
-      : withinTimeout(timeoutMs, 'the releases of the cluster', look));
+      ? waitUntilUnblocked(check, session)
+      : withinTimeout(timeoutMs, 'the releases of the cluster', check));
     const isData = form === 'json' || form === 'yaml';
     await console.print(isData ? await formatDocument(form, upgradeRecord(report)) : upgradeText(report));
     const { verdict } = report.judgement;
@@ -55,13 +55,13 @@ export function checkUpgrade(name: string | undefined, flags: UpgradeCheckFlags)
 }
 
 /** Polls until the result is not WAIT. Rejects with TIMEOUT and the remaining blockers. */
-async function waitForTurn(look: Look, { console, nowMs, timeoutMs }: Session<ReleasesClient>): Promise<UpgradeReport> {
+async function waitUntilUnblocked(check: UpgradeCheck, { console, nowMs, timeoutMs }: ClusterSession<ReleasesClient>): Promise<UpgradeReport> {
   let why = 'no master has answered';
   const progress = new Progress(console, `Waiting: ${why}`, nowMs);
   try {
     return await withinTimeout(timeoutMs, 'its turn', async (signal) => {
       for (;;) {
-        const found = await look(signal).catch(keepPassing);
+        const found = await check(signal).catch(returnIfTransient);
         if (!(found instanceof MesoError) && found.judgement.verdict !== 'WAIT') return found;
         const reasons = found instanceof MesoError ? [found] : found.judgement.reasons;
         why = sanitize(reasons.map(({ message }) => message.replace(/\.$/, '')).join('; '));
@@ -80,7 +80,7 @@ async function waitForTurn(look: Look, { console, nowMs, timeoutMs }: Session<Re
   }
 }
 
-function keepPassing(error: unknown): MesoError {
-  if (error instanceof MesoError && PASSING.has(error.code)) return error;
+function returnIfTransient(error: unknown): MesoError {
+  if (error instanceof MesoError && TRANSIENT_CODES.has(error.code)) return error;
   throw error;
 }

@@ -25,7 +25,7 @@ export interface ClusterReleases {
 }
 
 /** The master or agent that the user named. */
-export type Machine =
+export type UpgradeMachine =
   | { readonly kind: 'master'; readonly name: string }
   | { readonly kind: 'agent'; readonly name: string; readonly version: string | undefined; readonly isAway: boolean };
 
@@ -50,6 +50,6 @@ export function agentsWith({ agents }: ClusterReleases, fits: (version: string) 
   return (agents?.groups ?? []).filter(({ version }) => version !== undefined && fits(version));
 }
 
-export function countOf(groups: readonly AgentGroup[]): number {
+export function totalAgentCount(groups: readonly AgentGroup[]): number {
   return groups.reduce((sum, { connected, disconnected }) => sum + connected + disconnected, 0);
 }

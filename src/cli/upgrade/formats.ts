@@ -3,14 +3,14 @@
  */
 import { compareVersions, FIRST_RELEASE } from '../../base/release.js';
 
-export interface Formats {
+export interface StorageFormats {
   /** Format of the master's registry. It is raised by the first write that the previous format cannot store. */
   readonly registry: number;
   /** Format of the agent's checkpoint. It is raised when the agent starts. */
   readonly checkpoint: number;
 }
 
-export const OWN_FORMATS: Formats = { registry: 4, checkpoint: 3 };
+export const CURRENT_STORAGE_FORMATS: StorageFormats = { registry: 4, checkpoint: 3 };
 
 /**
  * The last release with each earlier set of formats, oldest first. When you change a format, add the previous release.
@@ -18,16 +18,16 @@ export const OWN_FORMATS: Formats = { registry: 4, checkpoint: 3 };
 const EARLIER = [{ release: FIRST_RELEASE, commit: '650408f', registry: 3, checkpoint: 2 }] as const;
 
 /** The newest release whose formats differ from the current ones. */
-export const LAST_OTHER_RELEASE: string = EARLIER.at(-1)?.release ?? FIRST_RELEASE;
+export const LAST_RELEASE_WITH_OLD_FORMATS: string = EARLIER.at(-1)?.release ?? FIRST_RELEASE;
 
 /** Returns the formats of `version`, or undefined if it is newer than `own` and therefore unknown. */
-export function formatsOf(version: string, own: string): Formats | undefined {
+export function formatsOf(version: string, own: string): StorageFormats | undefined {
   // Other builds with the same version number were made after the release.
   const earlier = EARLIER.find(
     ({ release, commit }) =>
       compareVersions(version, release) < 0 || [release, `${release}+${commit}`].includes(version),
   );
-  return earlier ?? (compareVersions(numbersOf(version), numbersOf(own)) <= 0 ? OWN_FORMATS : undefined);
+  return earlier ?? (compareVersions(numbersOf(version), numbersOf(own)) <= 0 ? CURRENT_STORAGE_FORMATS : undefined);
 }
 
 function numbersOf(version: string): string {

@@ -13,24 +13,24 @@ import {
   agentsWith,
   agentVersions,
   type ClusterReleases,
-  countOf,
-  type Machine,
+  totalAgentCount,
+  type UpgradeMachine,
   masterVersions,
   newestFirst,
 } from './cluster-releases.js';
-import { type Finding, findObstacles } from './obstacles.js';
-import { type WayBack, wayBackOfAgents, wayBackOfMasters } from './way-back.js';
-import { agentsText } from './words.js';
+import { type UpgradeIssue, findUpgradeBlockers } from './obstacles.js';
+import { type DowngradeCheck, checkAgentDowngrade, checkMasterDowngrade } from './way-back.js';
+import { formatAgentCount } from './words.js';
 
-export interface UpgradeQuestion {
+export interface UpgradeQuery {
   /** The release of this command. */
   readonly own: string;
   /** The target release. Defaults to the newest known release. */
   readonly to?: string | undefined;
-  readonly machine?: Machine | undefined;
+  readonly machine?: UpgradeMachine | undefined;
 }
 
-export type Step =
+export type UpgradeStep =
   | {
       readonly kind: 'masters';
       /** The masters that may go next, one at a time. */
@@ -46,37 +46,37 @@ interface Decision {
   /** Whether to proceed. Unlike WAIT, REFUSED does not change with time. */
   readonly verdict: 'GO' | 'DONE' | 'WAIT' | 'REFUSED';
   /** The reasons for WAIT or REFUSED. */
-  readonly reasons: readonly Finding[];
+  readonly reasons: readonly UpgradeIssue[];
   /**
    * The next step for the whole cluster, even if one machine was named. Undefined if the upgrade is blocked or
    * complete.
    */
-  readonly next?: Step | undefined;
+  readonly next?: UpgradeStep | undefined;
 }
 
-export interface Judgement extends Decision {
+export interface UpgradeEvaluation extends Decision {
   readonly target: string;
-  readonly warnings: readonly Finding[];
-  readonly back: { readonly masters: WayBack; readonly agents: WayBack };
+  readonly warnings: readonly UpgradeIssue[];
+  readonly back: { readonly masters: DowngradeCheck; readonly agents: DowngradeCheck };
 }
 
-export function judgeUpgrade(cluster: ClusterReleases, { own, to, machine }: UpgradeQuestion): Judgement {
+export function evaluateUpgrade(cluster: ClusterReleases, { own, to, machine }: UpgradeQuery): UpgradeEvaluation {
   const known = newestFirst([own, ...masterVersions(cluster), ...agentVersions(cluster)]);
   const target = to ?? known[0] ?? own;
   const back = {
-    masters: wayBackOfMasters(cluster, { own, target }),
-    agents: wayBackOfAgents(cluster, { own, target }),
+    masters: checkMasterDowngrade(cluster, { own, target }),
+    agents: checkAgentDowngrade(cluster, { own, target }),
   };
   const about = { target, back, warnings: findWarnings(cluster, target, known) };
   const refusals = findRefusals(cluster, target, back);
   if (refusals.length > 0) return { ...about, verdict: 'REFUSED', reasons: refusals };
-  const obstacles = findObstacles(cluster);
-  if (obstacles.length > 0) return { ...about, verdict: 'WAIT', reasons: obstacles };
+  const blockers = findUpgradeBlockers(cluster);
+  if (blockers.length > 0) return { ...about, verdict: 'WAIT', reasons: blockers };
   const next = nextStep(cluster, target);
   return { ...about, ...(machine === undefined ? decideAll(next) : decideOne(machine, next, cluster, target)) };
 }
 
-function nextStep(cluster: ClusterReleases, target: string): Step | undefined {
+function nextStep(cluster: ClusterReleases, target: string): UpgradeStep | undefined {
   const newer = agentsWith(cluster, (version) => compareVersions(version, target) > 0);
   if (newer.length > 0) return { kind: 'agents', groups: newer };
   const { masters } = cluster;
@@ -93,14 +93,14 @@ function nextStep(cluster: ClusterReleases, target: string): Step | undefined {
   return groups.length === 0 ? undefined : { kind: 'agents', groups };
 }
 
-function decideAll(next: Step | undefined): Decision {
+function decideAll(next: UpgradeStep | undefined): Decision {
   if (next === undefined) return { verdict: 'DONE', reasons: [] };
   if (next.kind === 'masters' || next.groups.some(({ connected }) => connected > 0))
     return { verdict: 'GO', reasons: [], next };
-  return wait('AGENT_AWAY', `what is left is disconnected: ${agentsText(countOf(next.groups))}`);
+  return wait('AGENT_AWAY', `what is left is disconnected: ${formatAgentCount(totalAgentCount(next.groups))}`);
 }
 
-function decideOne(machine: Machine, next: Step | undefined, cluster: ClusterReleases, target: string): Decision {
+function decideOne(machine: UpgradeMachine, next: UpgradeStep | undefined, cluster: ClusterReleases, target: string): Decision {
   const { name } = machine;
   if (machine.kind === 'agent' && machine.isAway) return { ...wait('AGENT_AWAY', `${name} is not connected`), next };
   const { version = '' } =
@@ -125,21 +125,21 @@ function wait(code: string, message: string): Decision {
 }
 
 /** Finds downgrades in which the target release could not open the existing work directories. */
-function findRefusals(cluster: ClusterReleases, target: string, back: Judgement['back']): readonly Finding[] {
+function findRefusals(cluster: ClusterReleases, target: string, back: UpgradeEvaluation['back']): readonly UpgradeIssue[] {
   const versions = { masters: masterVersions(cluster), agents: agentVersions(cluster) };
   return (['masters', 'agents'] as const)
     .filter((kind) => back[kind].isOpen === false && versions[kind].some((one) => compareVersions(one, target) > 0))
     .map((kind) => ({ code: 'NO_WAY_BACK', message: `${kind} cannot go back to ${target}` }));
 }
 
-function findWarnings(cluster: ClusterReleases, target: string, known: readonly string[]): readonly Finding[] {
-  const warnings: Finding[] = [];
+function findWarnings(cluster: ClusterReleases, target: string, known: readonly string[]): readonly UpgradeIssue[] {
+  const warnings: UpgradeIssue[] = [];
   const oldest = masterVersions(cluster).at(-1);
-  const ahead = countOf(agentsWith(cluster, (version) => oldest !== undefined && compareVersions(version, oldest) > 0));
+  const ahead = totalAgentCount(agentsWith(cluster, (version) => oldest !== undefined && compareVersions(version, oldest) > 0));
   if (ahead > 0)
     warnings.push({
       code: 'AGENTS_NEWER',
-      message: `a master runs ${oldest}, which is older than ${agentsText(ahead)}`,
+      message: `a master runs ${oldest}, which is older than ${formatAgentCount(ahead)}`,
     });
   const others = known.filter((version) => compareVersions(version, target) === 0 && !isBuildOf(version, target));
   if (others.length > 0)
@@ -151,7 +151,7 @@ function findWarnings(cluster: ClusterReleases, target: string, known: readonly 
   if (unreachable > 0)
     warnings.push({
       code: 'AGENTS_UNREACHABLE',
-      message: `unreachable, and so not judged: ${agentsText(unreachable)}`,
+      message: `unreachable, and so not judged: ${formatAgentCount(unreachable)}`,
     });
   return warnings;
 }

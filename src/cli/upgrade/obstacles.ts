@@ -1,12 +1,12 @@
 /** Finds the conditions that must clear before any machine is stopped, regardless of its release. */
 import { formatCount } from '../../base/text/format.js';
-import { stateText } from '../../views/facts/member-columns.js';
-import { type MemberRow, toleranceOf, votersOf } from '../../views/facts/member-rows.js';
+import { memberStateText } from '../../views/facts/member-columns.js';
+import { type MemberRow, failureToleranceOf, votersOf } from '../../views/facts/member-rows.js';
 import type { ClusterReleases } from './cluster-releases.js';
-import { agentsText } from './words.js';
+import { formatAgentCount } from './words.js';
 
 /** A blocker or a warning. docs/schemas/upgrade-check.json lists the codes. */
-export interface Finding {
+export interface UpgradeIssue {
   readonly code: string;
   readonly message: string;
 }
@@ -14,21 +14,21 @@ export interface Finding {
 /** Maximum replication lag in log entries. A healthy follower has fewer in flight. */
 const MAX_LAG = 100;
 
-export function findObstacles({ masters, agents }: ClusterReleases): readonly Finding[] {
+export function findUpgradeBlockers({ masters, agents }: ClusterReleases): readonly UpgradeIssue[] {
   if (agents === undefined) return [{ code: 'NO_LEADER', message: 'no leader answers' }];
-  const obstacles = masters.flatMap((row) => obstacleOf(row) ?? []);
-  const { away, survives } = toleranceOf(votersOf(masters));
+  const blockers = masters.flatMap((row) => blockerOf(row) ?? []);
+  const { away, survives } = failureToleranceOf(votersOf(masters));
   if (away > 0 && survives === 0)
-    obstacles.push({ code: 'QUORUM', message: 'to stop another master would leave no majority' });
+    blockers.push({ code: 'QUORUM', message: 'to stop another master would leave no majority' });
   if (agents.awaited > 0)
-    obstacles.push({ code: 'AGENTS_AWAITED', message: `the new leader still awaits ${agentsText(agents.awaited)}` });
-  return obstacles;
+    blockers.push({ code: 'AGENTS_AWAITED', message: `the new leader still awaits ${formatAgentCount(agents.awaited)}` });
+  return blockers;
 }
 
-function obstacleOf(row: MemberRow): Finding | undefined {
+function blockerOf(row: MemberRow): UpgradeIssue | undefined {
   const { member, state, lag = 0 } = row;
   const { name, role } = member;
-  if (state !== 'connected') return { code: 'MASTER_AWAY', message: `${name} is ${stateText(row)}` };
+  if (state !== 'connected') return { code: 'MASTER_AWAY', message: `${name} is ${memberStateText(row)}` };
   if (role !== 'VOTER')
     return { code: 'MEMBERS_CHANGE', message: `${name} ${role === 'LEAVING' ? 'is leaving' : 'does not vote yet'}` };
   if (lag > MAX_LAG) return { code: 'MASTER_BEHIND', message: `${name} is ${formatCount(lag)} entries behind` };

@@ -3,18 +3,18 @@ import { MesoError } from '../../base/error.js';
 import { ReleaseGroups } from '../../base/release-groups.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
-import { AGENT_REFERENCE, findOne } from '../cluster/find-one.js';
+import { AGENT_REFERENCE, resolveReference } from '../cluster/find-one.js';
 import { rowsWithReleases } from '../master/member-releases.js';
-import type { AgentReleases, ClusterReleases, Machine } from './cluster-releases.js';
+import type { AgentReleases, ClusterReleases, UpgradeMachine } from './cluster-releases.js';
 
 export type ReleasesClient = Pick<OperatorClient, 'find' | 'getReleases' | 'members' | 'memberVersions' | 'watch'>;
 
-const AWAY: ReadonlySet<api.Agent_State> = new Set(['DISCONNECTED', 'RECOVERED', 'UNREACHABLE'] as const);
+const UNAVAILABLE_STATES: ReadonlySet<api.Agent_State> = new Set(['DISCONNECTED', 'RECOVERED', 'UNREACHABLE'] as const);
 
 /** Rejects if no master responds. A cluster without a leader gives a partial result. */
 export async function readReleases(client: ReleasesClient, signal: AbortSignal): Promise<ClusterReleases> {
   const first = await client.members({ signal });
-  const led = first.isLeader ? await askLeader(client, signal) : undefined;
+  const led = first.isLeader ? await readFromLeader(client, signal) : undefined;
   // Read the members again, because the user will stop a master based on this result. Counting agents can be slow, and
   // a new leader would be waiting for all of them.
   const seen = await client.members({ signal });
@@ -24,16 +24,16 @@ export async function readReleases(client: ReleasesClient, signal: AbortSignal):
 }
 
 /** Fetches the agents' releases and the registry format. Returns undefined if there is no longer a leader. */
-async function askLeader(
+async function readFromLeader(
   client: ReleasesClient,
   signal: AbortSignal,
 ): Promise<Omit<ClusterReleases, 'masters'> | undefined> {
   try {
-    const { agents = [], registry_contents: contents = [], ...told } = await client.getReleases({ signal });
+    const { agents = [], registry_contents: contents = [], ...response } = await client.getReleases({ signal });
     const groups = agents.map(({ hostnames = [], ...group }) => ({ ...group, hostnames }));
     return {
-      agents: { groups, awaited: told.awaited_agents, unreachable: told.unreachable_agents },
-      registry: { format: told.registry_format, contents },
+      agents: { groups, awaited: response.awaited_agents, unreachable: response.unreachable_agents },
+      registry: { format: response.registry_format, contents },
     };
   } catch (error) {
     if (!(error instanceof MesoError)) throw error;
@@ -73,13 +73,13 @@ export async function findMachine(
   client: ReleasesClient,
   name: string,
   { cluster, signal }: { readonly cluster: ClusterReleases; readonly signal: AbortSignal },
-): Promise<Machine | undefined> {
+): Promise<UpgradeMachine | undefined> {
   const masters = cluster.masters.map(({ member }) => member.name);
   if (masters.includes(name)) return { kind: 'master', name };
   if (cluster.agents === undefined) return undefined;
   try {
-    const { agent } = await findOne(client, AGENT_REFERENCE, name, { signal });
-    const isAway = agent === undefined || AWAY.has(agent.state);
+    const { agent } = await resolveReference(client, AGENT_REFERENCE, name, { signal });
+    const isAway = agent === undefined || UNAVAILABLE_STATES.has(agent.state);
     return { kind: 'agent', name: agent?.hostname ?? name, version: agent?.mesoctl_version, isAway };
   } catch (error) {
     if (!(error instanceof MesoError) || error.code !== 'NOT_FOUND') throw error;

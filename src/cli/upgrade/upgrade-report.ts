@@ -3,18 +3,18 @@
 import { compareVersions } from '../../base/release.js';
 import { formatCount } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import { stateText } from '../../views/facts/member-columns.js';
+import { memberStateText } from '../../views/facts/member-columns.js';
 import type { MemberRow } from '../../views/facts/member-rows.js';
 import { sanitize } from '../../views/text/width.js';
-import { type AgentGroup, type ClusterReleases, countOf, type Machine } from './cluster-releases.js';
-import type { Judgement, Step } from './judge-upgrade.js';
-import type { WayBack } from './way-back.js';
-import { agentsText } from './words.js';
+import { type AgentGroup, type ClusterReleases, totalAgentCount, type UpgradeMachine } from './cluster-releases.js';
+import type { UpgradeEvaluation, UpgradeStep } from './judge-upgrade.js';
+import type { DowngradeCheck } from './way-back.js';
+import { formatAgentCount } from './words.js';
 
 export interface UpgradeReport {
   readonly cluster: ClusterReleases;
-  readonly machine: Machine | undefined;
-  readonly judgement: Judgement;
+  readonly machine: UpgradeMachine | undefined;
+  readonly judgement: UpgradeEvaluation;
 }
 
 type Section = readonly [label: string, lines: readonly string[]];
@@ -51,7 +51,7 @@ function masterLines(masters: readonly MemberRow[]): readonly string[] {
 
 function masterText(row: MemberRow): string {
   const { name, leader } = row.member;
-  if (row.state !== 'connected') return `${name} (${stateText(row)})`;
+  if (row.state !== 'connected') return `${name} (${memberStateText(row)})`;
   return leader ? `${name} (leader)` : name;
 }
 
@@ -62,10 +62,10 @@ function agentLines({ agents }: ClusterReleases): readonly string[] {
   const rows = groups.slice(0, MAX_GROUPS).map((group) => {
     const away = group.disconnected === 0 ? '' : `, ${formatCount(group.disconnected)} disconnected`;
     const why = group.version === undefined ? ' (this leader does not say)' : '';
-    return [group.version ?? UNKNOWN, `${formatCount(countOf([group]))}${away}${why}`] as const;
+    return [group.version ?? UNKNOWN, `${formatCount(totalAgentCount([group]))}${away}${why}`] as const;
   });
   const others = [
-    [`${rest.length} others`, countOf(rest)],
+    [`${rest.length} others`, totalAgentCount(rest)],
     ['awaited', agents.awaited],
     ['unreachable', agents.unreachable],
   ] as const;
@@ -84,16 +84,16 @@ function verdictSection({ machine, judgement: { verdict, reasons, next, target }
   return ['NEXT', [who, ...adviceOf(next, machine === undefined ? target : undefined)]];
 }
 
-function stepText(step: Step): string {
+function stepText(step: UpgradeStep): string {
   if (step.kind === 'masters')
     return `master ${step.names.join(' or ')}${step.names.length > 1 ? ', one at a time' : ''}`;
   const hosts = step.groups.flatMap(({ hostnames }) => hostnames).slice(0, 3);
-  const count = countOf(step.groups);
-  return `${agentsText(count)}: ${hosts.join(', ')}${count > hosts.length ? ', ...' : ''}`;
+  const count = totalAgentCount(step.groups);
+  return `${formatAgentCount(count)}: ${hosts.join(', ')}${count > hosts.length ? ', ...' : ''}`;
 }
 
 /** Returns advice for a step. `target` is set when the whole cluster is checked. */
-function adviceOf(step: Step, target: string | undefined): readonly string[] {
+function adviceOf(step: UpgradeStep, target: string | undefined): readonly string[] {
   if (step.kind === 'agents') {
     const filter = `!version${target?.includes('+') ? '==' : '='}${target}`;
     return target === undefined ? [] : [`which: ${sh`mesoctl agent list --filter ${filter}`}`];
@@ -104,7 +104,7 @@ function adviceOf(step: Step, target: string | undefined): readonly string[] {
     : [`it leads; to spare an election, first: ${sh`mesoctl master transfer ${step.transferTo}`}`];
 }
 
-function backLine(who: string, { to, isOpen, reason }: WayBack): string {
+function backLine(who: string, { to, isOpen, reason }: DowngradeCheck): string {
   if (isOpen === undefined) return `${who} to ${to}: not known; ${reason}`;
   return `${who} to ${to}: ${isOpen ? 'yes' : 'no'}, ${reason}`;
 }
@@ -136,7 +136,7 @@ export function upgradeRecord({ cluster, machine, judgement }: UpgradeReport): o
       masters: step?.names ?? [],
       transfer_to: step?.transferTo ?? null,
       pauses: step?.pauses ?? false,
-      agents: next?.kind === 'agents' ? countOf(next.groups) : 0,
+      agents: next?.kind === 'agents' ? totalAgentCount(next.groups) : 0,
     },
     reasons,
     warnings,
@@ -163,6 +163,6 @@ export function upgradeRecord({ cluster, machine, judgement }: UpgradeReport): o
   };
 }
 
-function backRecord({ to, isOpen, isLasting, reason }: WayBack): object {
+function backRecord({ to, isOpen, isLasting, reason }: DowngradeCheck): object {
   return { to, possible: isOpen ?? null, lasting: isLasting, reason };
 }

@@ -4,11 +4,11 @@
  */
 import { compareVersions, isBuildOf } from '../../base/release.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
-import { agentsWith, agentVersions, type ClusterReleases, countOf, masterVersions } from './cluster-releases.js';
-import { formatsOf, LAST_OTHER_RELEASE } from './formats.js';
-import { agentsText } from './words.js';
+import { agentsWith, agentVersions, type ClusterReleases, totalAgentCount, masterVersions } from './cluster-releases.js';
+import { formatsOf, LAST_RELEASE_WITH_OLD_FORMATS } from './formats.js';
+import { formatAgentCount } from './words.js';
 
-export interface WayBack {
+export interface DowngradeCheck {
   readonly to: string;
   /** Whether all these daemons can currently be downgraded. Undefined if unknown. */
   readonly isOpen: boolean | undefined;
@@ -23,7 +23,7 @@ export interface Releases {
   readonly target: string;
 }
 
-const CONTENT_WORDS: Readonly<Record<api.Response_Releases_Content, string>> = {
+const CONTENT_LABELS: Readonly<Record<api.Response_Releases_Content, string>> = {
   UNKNOWN: 'data of a later release',
   ACCOUNTS: 'accounts',
   CERTIFICATES: 'certificates',
@@ -33,7 +33,7 @@ const CONTENT_WORDS: Readonly<Record<api.Response_Releases_Content, string>> = {
 const SAME_FORMAT = 'it reads the same format';
 const TOO_NEW = 'this command is older than the cluster';
 
-export function wayBackOfMasters(cluster: ClusterReleases, { own, target }: Releases): WayBack {
+export function checkMasterDowngrade(cluster: ClusterReleases, { own, target }: Releases): DowngradeCheck {
   const versions = masterVersions(cluster);
   const to = releaseBefore(target, versions);
   const reads = formatsOf(to, own)?.registry;
@@ -43,7 +43,7 @@ export function wayBackOfMasters(cluster: ClusterReleases, { own, target }: Rele
   const atMost = Math.min(...versions.map((version) => formatsOf(version, own)?.registry ?? Number.POSITIVE_INFINITY));
   if (registry === undefined && atMost > reads) return unknown(to, 'no leader tells the format of the registry');
   if (registry !== undefined && registry.format > reads) {
-    const contents = registry.contents.map((content) => CONTENT_WORDS[content]).join(', ');
+    const contents = registry.contents.map((content) => CONTENT_LABELS[content]).join(', ');
     const reason = `the registry has format ${registry.format}${contents && ` (${contents})`}, ${to} reads up to ${reads}`;
     return { to, isOpen: false, isLasting: false, reason };
   }
@@ -53,14 +53,14 @@ export function wayBackOfMasters(cluster: ClusterReleases, { own, target }: Rele
   return { to, isOpen: true, isLasting: false, reason: `until the registry keeps ${what}` };
 }
 
-export function wayBackOfAgents(cluster: ClusterReleases, { own, target }: Releases): WayBack {
+export function checkAgentDowngrade(cluster: ClusterReleases, { own, target }: Releases): DowngradeCheck {
   const to = releaseBefore(target, agentVersions(cluster));
   const reads = formatsOf(to, own)?.checkpoint;
   if (reads === undefined) return unknown(to, TOO_NEW);
   const writtenBy = (version: string) => formatsOf(version, own)?.checkpoint;
-  const bound = countOf(agentsWith(cluster, (version) => (writtenBy(version) ?? 0) > reads));
+  const bound = totalAgentCount(agentsWith(cluster, (version) => (writtenBy(version) ?? 0) > reads));
   if (bound > 0) {
-    const reason = `${to} refuses the checkpoint of ${agentsText(bound)}; only an empty work directory goes back`;
+    const reason = `${to} refuses the checkpoint of ${formatAgentCount(bound)}; only an empty work directory goes back`;
     return { to, isOpen: false, isLasting: false, reason };
   }
   const writes = writtenBy(target);
@@ -85,9 +85,9 @@ export function wayBackOfAgents(cluster: ClusterReleases, { own, target }: Relea
 /** Returns the release that a downgrade would go to. `versions` is sorted newest first. */
 function releaseBefore(target: string, versions: readonly string[]): string {
   if (versions.some((version) => compareVersions(version, target) > 0)) return target;
-  return versions.find((version) => !isBuildOf(version, target)) ?? LAST_OTHER_RELEASE;
+  return versions.find((version) => !isBuildOf(version, target)) ?? LAST_RELEASE_WITH_OLD_FORMATS;
 }
 
-function unknown(to: string, reason: string): WayBack {
+function unknown(to: string, reason: string): DowngradeCheck {
   return { to, isOpen: undefined, isLasting: false, reason };
 }

@@ -9,14 +9,14 @@ const LIMITED = 'Only an account that may see the whole cluster can ask the mast
  * The master refuses an account that is bound to roles, because its answer names other frameworks. Such an account gets `fromScheduler`, a
  * sentence on the offers that the scheduler has declined.
  */
-export async function askWhyUnplaced(
+export async function requestPlacementExplanation(
   client: Pick<OperatorClient, 'why'>,
-  question: Call_Why,
+  query: Call_Why,
   fromScheduler: string | undefined,
   signal: AbortSignal,
 ): Promise<Response_Why> {
   try {
-    return await client.why(question, { signal });
+    return await client.why(query, { signal });
   } catch (error) {
     if (!(error instanceof MesoError) || error.code !== 'NOT_ALLOWED') throw error;
     return {

@@ -1,11 +1,11 @@
 /** Asks agents about problems that produce no status update: a task at its pids limit, or in a Docker Engine that has stopped, stays TASK_RUNNING. */
 import { sh } from '../../base/text/shell-word.js';
-import { openAgent } from '../../client/agent-place.js';
+import { createAgentClient } from '../../client/agent-place.js';
 import type { OperatorClient } from '../../client/operator-client.js';
-import { containerOf } from '../../views/facts/task-detail.js';
+import { taskContainerId } from '../../views/facts/task-detail.js';
 import { type LabelledCause, parseLabelledCause } from '../../wire/failure-cause.js';
 import { remedyFor } from './failure-remedy.js';
-import type { WhyAnswer } from './why-answer.js';
+import type { WhyExplanation } from './why-answer.js';
 
 type Client = Pick<OperatorClient, 'accessToAgent' | 'find'>;
 
@@ -29,7 +29,7 @@ export async function explainImpairedTasks(
   client: Client,
   workload: RunningWorkload,
   signal: AbortSignal,
-): Promise<WhyAnswer | undefined> {
+): Promise<WhyExplanation | undefined> {
   const results = await Promise.all(
     workload.taskIds.slice(0, MAX_TASKS).map((id) => diagnose(client, id, signal).catch(() => undefined)),
   );
@@ -45,10 +45,10 @@ export async function explainImpairedTasks(
 
 async function diagnose(client: Client, taskId: string, signal: AbortSignal) {
   const { matches: [match] = [] } = await client.find({ kind: 'TASKS', reference: taskId, limit: 1 }, { signal });
-  const container_id = match && containerOf(match);
+  const container_id = match && taskContainerId(match);
   const agent = match?.agent;
   if (container_id === undefined || agent?.ip === undefined || agent.port === undefined) return undefined;
-  const connection = openAgent(
+  const connection = createAgentClient(
     client,
     { agentId: agent.agent_id.value, host: agent.ip, port: agent.port },
     { timeoutMs: AGENT_TIMEOUT_MS },

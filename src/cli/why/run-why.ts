@@ -7,28 +7,28 @@ import { validateRole } from '../../wire/validation/roles.js';
 import {
   AGENT_REFERENCE,
   FRAMEWORK_REFERENCE,
-  findOne,
+  resolveReference,
   type ReferenceKind,
   ROLE_REFERENCE,
   TASK_REFERENCE,
 } from '../cluster/find-one.js';
-import { type Session, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
-import { formatDocument, type OutputForm, outputFormOf } from '../output-form.js';
+import { type ClusterSession, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
+import { formatDocument, type OutputFormat, outputFormatOf } from '../output-form.js';
 import { findTask } from '../task/find-task.js';
-import { type WhyAnswer, type WhySubject, whyRecord, whyText } from './why-answer.js';
+import { type WhyExplanation, type WhySubject, whyRecord, whyText } from './why-answer.js';
 import {
-  nothingAsked,
+  missingSubjectError,
   refuseTaskFlags,
   subjectOf,
   type TaskFlags,
-  taskQuestion,
+  buildWhyCall,
   type WhyArgs,
   type WhyKind,
 } from './why-request.js';
 import { explainTask } from './why-task.js';
 
 export interface WhyFlags extends SessionFlags, TaskFlags {
-  readonly output?: Exclude<OutputForm, 'wide'> | undefined;
+  readonly output?: Exclude<OutputFormat, 'wide'> | undefined;
   readonly json: boolean;
   readonly framework?: string | undefined;
   /** Lists the result for each agent. */
@@ -37,9 +37,9 @@ export interface WhyFlags extends SessionFlags, TaskFlags {
 
 type WhyClient = Pick<OperatorClient, 'find' | 'why'>;
 
-interface Told {
+interface WhyResult {
   readonly subject: WhySubject;
-  readonly answer: WhyAnswer;
+  readonly answer: WhyExplanation;
 }
 
 const REFERENCES: Readonly<Record<WhyKind, ReferenceKind>> = {
@@ -49,25 +49,25 @@ const REFERENCES: Readonly<Record<WhyKind, ReferenceKind>> = {
   agent: AGENT_REFERENCE,
 };
 /** Maximum number of agents or frameworks that are listed individually, without and with `--agents`. */
-const FEW = 20;
-const MANY = 1000;
+const DEFAULT_MAX_RESULTS = 20;
+const DETAILED_MAX_RESULTS = 1000;
 
 export async function runWhy(args: WhyArgs, flags: WhyFlags): Promise<void> {
-  const form = outputFormOf(flags);
+  const form = outputFormatOf(flags);
   const subject = subjectOf(args);
-  const question = taskQuestion(flags);
+  const question = buildWhyCall(flags);
   if (subject !== undefined) refuseTaskFlags(subject.kind, flags);
   else if (question.resources?.length === 0 && flags.framework === undefined && flags.on === undefined)
-    throw nothingAsked();
+    throw missingSubjectError();
   await withSession(flags, async (session) => {
-    const told = await withinTimeout(session.timeoutMs, 'the answer', (signal) =>
-      askWhy(session, { subject, question, flags, signal }),
+    const result = await withinTimeout(session.timeoutMs, 'the answer', (signal) =>
+      requestExplanation(session, { subject, question, flags, signal }),
     );
-    await print(told, form, session, flags.agents);
+    await print(result, form, session, flags.agents);
   });
 }
 
-export interface Asked {
+export interface WhyRequest {
   readonly subject: { readonly kind: WhyKind; readonly reference: string } | undefined;
   readonly question: extension.Call_Why;
   readonly flags: Pick<WhyFlags, 'framework' | 'on' | 'agents'>;
@@ -75,21 +75,21 @@ export interface Asked {
 }
 
 /** Returns the explanation. Rejects with NOT_FOUND or AMBIGUOUS if a reference does not match exactly one object. */
-export async function askWhy(
-  { access, client, nowMs }: Pick<Session<WhyClient>, 'access' | 'client' | 'nowMs'>,
-  { subject, question, flags, signal }: Asked,
-): Promise<Told> {
+export async function requestExplanation(
+  { access, client, nowMs }: Pick<ClusterSession<WhyClient>, 'access' | 'client' | 'nowMs'>,
+  { subject, question, flags, signal }: WhyRequest,
+): Promise<WhyResult> {
   const idOf = async (kind: WhyKind, reference: string | undefined) => {
     if (reference === undefined) return undefined;
-    return REFERENCES[kind].idOf(await findOne(client, REFERENCES[kind], reference, { signal }));
+    return REFERENCES[kind].idOf(await resolveReference(client, REFERENCES[kind], reference, { signal }));
   };
   const frameworkId = await idOf('framework', flags.framework);
   if (subject?.kind === 'task') {
     const match = await findTask({ access, client }, subject.reference, { signal, frameworkId });
     const { task } = match;
     if (task === undefined) throw new MesoError('PROTOCOL', 'the master found a task and did not say which');
-    const told = { kind: 'task', id: task.task_id.value, state: task.state } as const;
-    return { subject: told, answer: explainTask({ ...match, task }, nowMs() / 1000) };
+    const result = { kind: 'task', id: task.task_id.value, state: task.state } as const;
+    return { subject: result, answer: explainTask({ ...match, task }, nowMs() / 1000) };
   }
   const agentId = await idOf('agent', flags.on);
   const match = subject === undefined ? undefined : await findSubject(client, subject, signal);
@@ -98,7 +98,7 @@ export async function askWhy(
     agent_id: match?.agent?.agent_id ?? wrap(agentId),
     role: match?.role?.name ?? question.role,
   };
-  const answer = await client.why({ ...question, ...ids, max_findings: flags.agents ? MANY : FEW }, { signal });
+  const answer = await client.why({ ...question, ...ids, max_findings: flags.agents ? DETAILED_MAX_RESULTS : DEFAULT_MAX_RESULTS }, { signal });
   refuseMisunderstood(question, answer);
   return {
     subject: {
@@ -131,7 +131,7 @@ async function findSubject(
   signal: AbortSignal,
 ): Promise<extension.Response_Match> {
   try {
-    return await findOne(client, REFERENCES[kind], reference, { signal });
+    return await resolveReference(client, REFERENCES[kind], reference, { signal });
   } catch (error) {
     const isUnknown = error instanceof MesoError && error.code === 'NOT_FOUND' && !('did_you_mean' in error.details);
     if (kind !== 'role' || !isUnknown || validateRole(reference) !== undefined) throw error;
@@ -144,9 +144,9 @@ function wrap(value: string | undefined): { readonly value: string } | undefined
 }
 
 async function print(
-  { subject, answer }: Told,
-  form: OutputForm,
-  { console }: Session,
+  { subject, answer }: WhyResult,
+  form: OutputFormat,
+  { console }: ClusterSession,
   agents: boolean,
 ): Promise<void> {
   if (form === 'json' || form === 'yaml') await console.print(await formatDocument(form, whyRecord(subject, answer)));

@@ -1,5 +1,5 @@
 /** Formats the explanation of `mesoctl why` as text and as JSON (docs/schemas/why.json). */
-import { formatCount, shortId, thousandths } from '../../base/text/format.js';
+import { formatCount, shortId, roundToThousandths } from '../../base/text/format.js';
 import { timeRecord } from '../../views/facts/json.js';
 import { sanitize } from '../../views/text/width.js';
 import type * as extension from '../../wire/gen/mesoctl-api.js';
@@ -15,10 +15,10 @@ export interface WhySubject {
 }
 
 /** An explanation from the master, or one derived locally from a task's state. */
-export type WhyAnswer = extension.Response_Why;
+export type WhyExplanation = extension.Response_Why;
 
 /** Formats an explanation. With `agents`, it lists each agent instead of grouping by reason. */
-export function whyText(answer: WhyAnswer, { agents }: { readonly agents: boolean }): string {
+export function whyText(answer: WhyExplanation, { agents }: { readonly agents: boolean }): string {
   const { summary, first_step, commands = [] } = answer;
   const lines = [
     sanitize(summary),
@@ -30,7 +30,7 @@ export function whyText(answer: WhyAnswer, { agents }: { readonly agents: boolea
 }
 
 /** Returns a table of the reasons. A single reason is already in the summary. */
-function reasonLines({ reasons = [] }: WhyAnswer): readonly string[] {
+function reasonLines({ reasons = [] }: WhyExplanation): readonly string[] {
   if (reasons.length < 2) return [];
   const counts = reasons.some(({ frameworks }) => frameworks !== undefined) ? 'FRAMEWORKS' : 'AGENTS';
   const rows = reasons.map(({ code, agents = 0, frameworks, behind = [], message }) => [
@@ -42,7 +42,7 @@ function reasonLines({ reasons = [] }: WhyAnswer): readonly string[] {
   return ['', ...formatTable(['CODE', { head: counts, align: 'right' }, 'BEHIND', 'BECAUSE'], rows)];
 }
 
-function findingLines({ findings = [], agents = 0, reasons = [] }: WhyAnswer): readonly string[] {
+function findingLines({ findings = [], agents = 0, reasons = [] }: WhyExplanation): readonly string[] {
   const isOfFrameworks = findings.some(({ framework_id }) => framework_id !== undefined);
   const rows = findings.map((finding) => [
     sanitize(
@@ -61,7 +61,7 @@ function findingLines({ findings = [], agents = 0, reasons = [] }: WhyAnswer): r
   return ['', ...formatTable(heads, rows), ...more];
 }
 
-export function whyRecord(subject: WhySubject, answer: WhyAnswer): object {
+export function whyRecord(subject: WhySubject, answer: WhyExplanation): object {
   const { summary, first_step, commands = [], agents = 0, available = 0, reasons = [], findings = [] } = answer;
   return {
     subject,
@@ -154,7 +154,7 @@ function quantities(resources: readonly mesos.Resource[] = []): Readonly<Record<
   const sums: Record<string, number> = {};
   for (const resource of resources) {
     const before = Object.hasOwn(sums, resource.name) ? (sums[resource.name] ?? 0) : 0;
-    sums[resource.name] = thousandths(before + quantityOf(resource));
+    sums[resource.name] = roundToThousandths(before + quantityOf(resource));
   }
   return sums;
 }

@@ -47,7 +47,7 @@ export function subjectOf({ kind, id }: WhyArgs): { readonly kind: WhyKind; read
 }
 
 /** Builds the WHY call, except for IDs that need a lookup. Throws BAD_INPUT that names the flag. */
-export function taskQuestion(flags: TaskFlags): extension.Call_Why {
+export function buildWhyCall(flags: TaskFlags): extension.Call_Why {
   const amounts = {
     cpus: amountFrom('cpus', flags.cpus, parseCpus),
     mem: amountFrom('mem', flags.mem, parseMegabytes),
@@ -76,7 +76,7 @@ export function refuseTaskFlags(kind: AnyKind, flags: TaskFlags): void {
     throw new MesoError('BAD_INPUT', `--${first} says nothing about a ${kind}`, { suggestions: EXAMPLES });
 }
 
-export function nothingAsked(): MesoError {
+export function missingSubjectError(): MesoError {
   return new MesoError('BAD_INPUT', 'nothing is asked: name a task, framework, role or agent, or the size of a task', {
     suggestions: EXAMPLES,
   });
@@ -122,21 +122,21 @@ function splitConstraints(text: string): readonly string[] {
 /** Returns one constraint group for each combination of region and zone as an attribute or as a fault domain field. */
 function groupsOf(wanted: readonly Wanted[]): scheduler.OfferConstraints_RoleConstraints_Group[] {
   const double = ALSO_ATTRIBUTES.filter((name) => wanted.some((one) => one.name === name));
-  let ways: readonly (readonly string[])[] = [[]];
-  for (const name of double) ways = ways.flatMap((attributes) => [[...attributes, name], attributes]);
-  return ways.map((attributes) => {
+  let combinations: readonly (readonly string[])[] = [[]];
+  for (const name of double) combinations = combinations.flatMap((attributes) => [[...attributes, name], attributes]);
+  return combinations.map((attributes) => {
     const selectorOf = (name: string): scheduler.AttributeConstraint_Selector =>
       PSEUDO[name] === undefined || attributes.includes(name)
         ? { attribute_name: name }
         : { pseudoattribute_type: PSEUDO[name] };
-    const said = double.map((name) => ({
+    const presenceChecks = double.map((name) => ({
       selector: { attribute_name: name },
       predicate: attributes.includes(name) ? { exists: {} } : { not_exists: {} },
     }));
     return {
       attribute_constraints: [
         ...wanted.map(({ name, predicate }) => ({ selector: selectorOf(name), predicate })),
-        ...said,
+        ...presenceChecks,
       ],
     };
   });

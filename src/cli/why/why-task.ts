@@ -5,20 +5,20 @@
 
 import { formatAgeOf } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import { findCulprit } from '../../client/task-end.js';
-import { isBadEnd } from '../../views/facts/health.js';
-import { taskStateWord } from '../../views/facts/task.js';
-import { expiredGraceOf, neverBegan, statusesOf, type TaskMatch, taskRow } from '../../views/facts/task-detail.js';
+import { findFailedGroupTask } from '../../client/task-end.js';
+import { isTaskFailure } from '../../views/facts/health.js';
+import { taskStateLabel } from '../../views/facts/task.js';
+import { expiredGraceOf, taskNeverStarted, taskStatusHistory, type TaskMatch, taskRow } from '../../views/facts/task-detail.js';
 import { isDownloadMessage } from '../../wire/download-progress.js';
 import type { Task } from '../../wire/gen/mesoctl-api.js';
 import { isDroppedAtLaunch, isTerminal } from '../../wire/task-state.js';
 import { FORCED_KILL_REMEDY, forcedKillText } from './failure-remedy.js';
-import type { WhyAnswer } from './why-answer.js';
+import type { WhyExplanation } from './why-answer.js';
 
-const HEALTH_TOLD = 'REASON_TASK_HEALTH_CHECK_STATUS_UPDATED';
+const HEALTH_UPDATE_REASON = 'REASON_TASK_HEALTH_CHECK_STATUS_UPDATED';
 
 /** Explains a task's state at `now`, which is in Unix seconds. */
-export function explainTask(match: TaskMatch, now: number): WhyAnswer {
+export function explainTask(match: TaskMatch, now: number): WhyExplanation {
   const { task } = match;
   const step = firstStep(match);
   const grace = expiredGraceOf(match);
@@ -35,10 +35,10 @@ export function explainTask(match: TaskMatch, now: number): WhyAnswer {
 function sentence(match: TaskMatch, now: number): string {
   const { task } = match;
   const { note } = taskRow(match, now);
-  const state = taskStateWord(task.state);
+  const state = taskStateLabel(task.state);
   const age = formatAgeOf(task.since, now);
   const where = match.agent === undefined ? '' : ` on ${match.agent.hostname ?? match.agent.agent_id.value}`;
-  if (isTerminal(task.state)) return `ended ${age} ago${where}: ${state}${reasonText(toldBefore(match), note)}`;
+  if (isTerminal(task.state)) return `ended ${age} ago${where}: ${state}${reasonText(withHealthMessage(match), note)}`;
   if (task.place === 'UNREACHABLE')
     return `is UNREACHABLE for ${age}: its agent${where === '' ? '' : where.slice(3)} is silent; it may still run there`;
   if (task.state === 'TASK_RUNNING') {
@@ -64,10 +64,10 @@ function reasonText({ message = '', reason, state }: Task, note: string): string
  * For a task killed as unhealthy, substitutes the last health check message, which is more useful than the exit
  * message.
  */
-function toldBefore(match: TaskMatch): Task {
+function withHealthMessage(match: TaskMatch): Task {
   const { task } = match;
-  if (task.state !== 'TASK_KILLED' || !isBadEnd(task)) return task;
-  const message = statusesOf(match).findLast(({ reason }) => reason === HEALTH_TOLD)?.message;
+  if (task.state !== 'TASK_KILLED' || !isTaskFailure(task)) return task;
+  const message = taskStatusHistory(match).findLast(({ reason }) => reason === HEALTH_UPDATE_REASON)?.message;
   return { ...task, message: message ?? task.message };
 }
 
@@ -83,9 +83,9 @@ function firstStep(match: TaskMatch): Step {
   const host = agent?.hostname ?? agent?.agent_id.value;
   const onAgent = host === undefined ? ['mesoctl agent list'] : [sh`mesoctl agent show ${host}`];
   if (task.state === 'TASK_FINISHED') return { text: 'Nothing: it ended well.', commands: logs };
-  if (task.state === 'TASK_KILLED' && isBadEnd(task))
+  if (task.state === 'TASK_KILLED' && isTaskFailure(task))
     return { text: 'See in its log why it was not healthy.', commands: logs };
-  const culprit = task.state === 'TASK_KILLED' ? findCulprit(task) : undefined;
+  const culprit = task.state === 'TASK_KILLED' ? findFailedGroupTask(task) : undefined;
   if (culprit !== undefined)
     return { text: `See how ${culprit} ended: it took its group along.`, commands: [sh`mesoctl why task ${culprit}`] };
   if (task.state === 'TASK_KILLED' && expiredGraceOf(match) !== undefined)
@@ -105,7 +105,7 @@ function firstStep(match: TaskMatch): Step {
     return { text: 'Wait: it has its grace period to end.', commands: [sh`mesoctl task show ${id}`] };
   if (task.state === 'TASK_STARTING' && isDownloadMessage(task.message))
     return { text: 'Wait: its agent is still downloading.', commands: [sh`mesoctl task show ${id}`] };
-  if (neverBegan(task)) return { text: 'Wait; after a minute, look at its agent.', commands: onAgent };
+  if (taskNeverStarted(task)) return { text: 'Wait; after a minute, look at its agent.', commands: onAgent };
   return { text: 'Wait; after a minute, look at the log and at its agent.', commands: [...logs, ...onAgent] };
 }
 

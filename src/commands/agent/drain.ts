@@ -1,5 +1,5 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { agentArgs, changeFlags, durationFrom, finalFlags, queryFlags } from '../../cli/client-flags.js';
+import { agentArgs, changeFlags, parseDurationFlag, irreversibleFlags, queryFlags } from '../../cli/client-flags.js';
 import { Flags } from '../../cli/oclif.js';
 
 /** Drains an agent: kills its tasks and stops offering its resources. */
@@ -25,7 +25,7 @@ export default class AgentDrain extends BaseCommand {
     }),
     'mark-gone': Flags.boolean({ summary: 'mark the agent permanently gone once it is drained', default: false }),
     ...changeFlags,
-    confirm: finalFlags.confirm,
+    confirm: irreversibleFlags.confirm,
   };
 
   async run(): Promise<void> {
@@ -34,7 +34,7 @@ export default class AgentDrain extends BaseCommand {
     const { changeAgent } = await import('../../cli/agent/change-agent.js');
     const { confirm, yes, json } = flags;
     const grace = flags['max-grace'];
-    const maxGraceMs = grace === undefined ? undefined : durationFrom('--max-grace', grace);
+    const maxGraceMs = grace === undefined ? undefined : parseDurationFlag('--max-grace', grace);
     const change = { kind: 'drain', maxGraceMs, markGone: flags['mark-gone'] } as const;
     const common = { noInput: flags['no-input'], dryRun: flags['dry-run'] };
     const options = { reference: args.agent, confirm, yes, json, ...common };

@@ -1,5 +1,5 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { agentArgs, finalFlags, queryFlags } from '../../cli/client-flags.js';
+import { agentArgs, irreversibleFlags, queryFlags } from '../../cli/client-flags.js';
 
 /** Marks an agent as permanently gone. */
 export default class AgentGone extends BaseCommand {
@@ -17,7 +17,7 @@ export default class AgentGone extends BaseCommand {
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = queryFlags;
   static override args = agentArgs;
-  static override flags = finalFlags;
+  static override flags = irreversibleFlags;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(AgentGone);

@@ -1,7 +1,7 @@
-import { SteerCommand } from '../../cli/app/steer-command.js';
+import { RolloutControlCommand } from '../../cli/app/steer-command.js';
 
 /** Aborts an app's rollout and restores its last healthy release. */
-export default class AppAbort extends SteerCommand {
+export default class AppAbort extends RolloutControlCommand {
   static override summary = "Abort an app's rollout and restore the last healthy release.";
   static override examples = ['mesoctl app abort web'];
 

@@ -1,5 +1,5 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { questionFlags } from '../../cli/client-flags.js';
+import { confirmationFlags } from '../../cli/client-flags.js';
 import { Args } from '../../cli/oclif.js';
 import { rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
 
@@ -23,7 +23,7 @@ export default class AppDelete extends BaseCommand {
   static override args = {
     app: Args.string({ description: 'app IDs or unique ID suffixes', required: true }),
   };
-  static override flags = { ...questionFlags, detach: rolloutFlags.detach, timeout: rolloutFlags.timeout };
+  static override flags = { ...confirmationFlags, detach: rolloutFlags.detach, timeout: rolloutFlags.timeout };
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(AppDelete);

@@ -1,7 +1,7 @@
-import { SteerCommand } from '../../cli/app/steer-command.js';
+import { RolloutControlCommand } from '../../cli/app/steer-command.js';
 
 /** Pauses an app's rollout. */
-export default class AppPause extends SteerCommand {
+export default class AppPause extends RolloutControlCommand {
   static override summary = "Pause an app's rollout; instances that exit are still replaced.";
   static override examples = ['mesoctl app pause web'];
 

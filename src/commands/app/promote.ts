@@ -1,7 +1,7 @@
-import { SteerCommand } from '../../cli/app/steer-command.js';
+import { RolloutControlCommand } from '../../cli/app/steer-command.js';
 
 /** Promotes a canary release to all instances. */
-export default class AppPromote extends SteerCommand {
+export default class AppPromote extends RolloutControlCommand {
   static override summary = 'Promote a new version after you have checked its first instances.';
   static override examples = ['mesoctl app promote web'];
 

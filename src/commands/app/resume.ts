@@ -1,7 +1,7 @@
-import { SteerCommand } from '../../cli/app/steer-command.js';
+import { RolloutControlCommand } from '../../cli/app/steer-command.js';
 
 /** Resumes a paused, cancelled or failed rollout. */
-export default class AppResume extends SteerCommand {
+export default class AppResume extends RolloutControlCommand {
   static override summary = 'Resume a rollout: paused, cancelled or failed.';
   static override examples = ['mesoctl app resume web'];
 

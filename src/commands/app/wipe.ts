@@ -1,5 +1,5 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { finalFlags } from '../../cli/client-flags.js';
+import { irreversibleFlags } from '../../cli/client-flags.js';
 import { Args } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
@@ -23,7 +23,7 @@ export default class AppWipe extends BaseCommand {
       required: true,
     }),
   };
-  static override flags = { confirm: finalFlags.confirm, 'no-input': finalFlags['no-input'] };
+  static override flags = { confirm: irreversibleFlags.confirm, 'no-input': irreversibleFlags['no-input'] };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(AppWipe);

@@ -13,7 +13,7 @@ export default class ContextList extends BaseCommand {
     const { flags } = await this.parse(ContextList);
     const { openConsole } = await import('../../cli/console.js');
     const { listContexts } = await import('../../cli/context/list-contexts.js');
-    const { outputFormOf } = await import('../../cli/output-form.js');
-    await listContexts(outputFormOf(flags), process.env, openConsole());
+    const { outputFormatOf } = await import('../../cli/output-form.js');
+    await listContexts(outputFormatOf(flags), process.env, openConsole());
   }
 }

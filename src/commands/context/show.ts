@@ -31,8 +31,8 @@ export default class ContextShow extends BaseCommand {
     const { openConsole } = await import('../../cli/console.js');
     const { chooseCluster } = await import('../../cli/context/choose-cluster.js');
     const { showContext } = await import('../../cli/context/show-context.js');
-    const { outputFormOf } = await import('../../cli/output-form.js');
+    const { outputFormatOf } = await import('../../cli/output-form.js');
     const cluster = await chooseCluster({ master: flags.master, context: args.context ?? flags.context }, process.env);
-    await showContext(cluster, { form: outputFormOf(flags), origin: flags.origin }, process.env, openConsole());
+    await showContext(cluster, { form: outputFormatOf(flags), origin: flags.origin }, process.env, openConsole());
   }
 }

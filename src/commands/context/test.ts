@@ -21,10 +21,10 @@ export default class ContextTest extends BaseCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(ContextTest);
     const { openConsole } = await import('../../cli/console.js');
-    const { reachCluster } = await import('../../cli/context/reach-cluster.js');
+    const { resolveClusterAccess } = await import('../../cli/context/reach-cluster.js');
     const { testContext } = await import('../../cli/context/test-context.js');
-    const { outputFormOf } = await import('../../cli/output-form.js');
-    const cluster = await reachCluster({ master: flags.master, context: args.context ?? flags.context }, process.env);
-    process.exitCode = await testContext(cluster, outputFormOf(flags), openConsole());
+    const { outputFormatOf } = await import('../../cli/output-form.js');
+    const cluster = await resolveClusterAccess({ master: flags.master, context: args.context ?? flags.context }, process.env);
+    process.exitCode = await testContext(cluster, outputFormatOf(flags), openConsole());
   }
 }

@@ -1,5 +1,5 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { agentFlags, patientFlags } from '../../cli/client-flags.js';
+import { agentFlags, longTimeoutFlags } from '../../cli/client-flags.js';
 import { Flags } from '../../cli/oclif.js';
 
 /** Deletes unused images from agents. */
@@ -15,7 +15,7 @@ export default class ImagePrune extends BaseCommand {
     exits: '0 even when there is nothing to remove · 5 no master, or no agent responds · 7 timed out',
   };
   static override changes = true as const;
-  static override baseFlags = patientFlags;
+  static override baseFlags = longTimeoutFlags;
   static override flags = {
     ...agentFlags,
     keep: Flags.string({

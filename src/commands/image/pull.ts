@@ -1,5 +1,5 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { agentFlags, patientFlags } from '../../cli/client-flags.js';
+import { agentFlags, longTimeoutFlags } from '../../cli/client-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
 /** Pulls an image on agents ahead of time. */
@@ -17,7 +17,7 @@ export default class ImagePull extends BaseCommand {
   };
   static override changes = true as const;
   static override baseFlags = {
-    ...patientFlags,
+    ...longTimeoutFlags,
     timeout: Flags.string({
       summary: 'how long to wait for the pull to finish',
       helpValue: 'DURATION',

@@ -1,5 +1,5 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { questionFlags } from '../../cli/client-flags.js';
+import { confirmationFlags } from '../../cli/client-flags.js';
 import { Args } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
@@ -16,7 +16,7 @@ export default class JobDelete extends BaseCommand {
   static override baseFlags = servicesFlags;
   static override strict = false;
   static override args = { job: Args.string({ description: 'job names', required: true }) };
-  static override flags = questionFlags;
+  static override flags = confirmationFlags;
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(JobDelete);

@@ -1,5 +1,5 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { questionFlags } from '../../cli/client-flags.js';
+import { confirmationFlags } from '../../cli/client-flags.js';
 import { Args } from '../../cli/oclif.js';
 import { rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
 
@@ -20,7 +20,7 @@ export default class JobStop extends BaseCommand {
   static override changes = true as const;
   static override baseFlags = servicesFlags;
   static override args = { job: Args.string({ description: 'JOB, or JOB/RUN', required: true }) };
-  static override flags = { ...questionFlags, detach: rolloutFlags.detach, timeout: rolloutFlags.timeout };
+  static override flags = { ...confirmationFlags, detach: rolloutFlags.detach, timeout: rolloutFlags.timeout };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(JobStop);

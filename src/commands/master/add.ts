@@ -1,5 +1,5 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { membershipFlags, patientFlags } from '../../cli/client-flags.js';
+import { membershipFlags, longTimeoutFlags } from '../../cli/client-flags.js';
 import { Args } from '../../cli/oclif.js';
 
 /** Adds a master as a voting member. */
@@ -15,7 +15,7 @@ export default class MasterAdd extends BaseCommand {
     exits: '5 no leader · 6 already a member · 7 did not join in time · 8 outcome unknown',
   };
   static override changes = 'unless --dry-run' as const;
-  static override baseFlags = patientFlags;
+  static override baseFlags = longTimeoutFlags;
   static override args = {
     newcomer: Args.string({
       description: "NAME=HOST:PORT: the new master's --name and --raft-port address",
@@ -27,8 +27,8 @@ export default class MasterAdd extends BaseCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(MasterAdd);
     const { withSession } = await import('../../cli/cluster/session.js');
-    const { addMember, parseNewcomer } = await import('../../cli/master/add-member.js');
-    const newcomer = parseNewcomer(args.newcomer);
+    const { addMember, parseNewMember } = await import('../../cli/master/add-member.js');
+    const newcomer = parseNewMember(args.newcomer);
     const options = { dryRun: flags['dry-run'], json: flags.json };
     process.exitCode = await withSession(flags, (session) => addMember(newcomer, options, session));
   }

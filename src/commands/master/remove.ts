@@ -1,5 +1,5 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { finalFlags, patientFlags } from '../../cli/client-flags.js';
+import { irreversibleFlags, longTimeoutFlags } from '../../cli/client-flags.js';
 import { Args } from '../../cli/oclif.js';
 
 /** Permanently removes a master from the cluster. */
@@ -16,11 +16,11 @@ export default class MasterRemove extends BaseCommand {
       '1 confirmation did not match · 2 cannot prompt for confirmation · 3 no such master · 5 no leader · 6 quorum would be lost · 8 outcome unknown',
   };
   static override changes = 'unless --dry-run' as const;
-  static override baseFlags = patientFlags;
+  static override baseFlags = longTimeoutFlags;
   static override args = {
     master: Args.string({ description: 'context name', required: true }),
   };
-  static override flags = finalFlags;
+  static override flags = irreversibleFlags;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(MasterRemove);

@@ -23,7 +23,7 @@ export default class SecurityExport extends BaseCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(SecurityExport);
     const { openConsole } = await import('../../cli/console.js');
-    const { exportAuthority } = await import('../../cli/security/authority-files.js');
-    await exportAuthority(flags['work-dir'], flags.out, openConsole());
+    const { exportCaFile } = await import('../../cli/security/authority-files.js');
+    await exportCaFile(flags['work-dir'], flags.out, openConsole());
   }
 }

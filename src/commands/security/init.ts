@@ -22,7 +22,7 @@ export default class SecurityInit extends BaseCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(SecurityInit);
     const { openConsole } = await import('../../cli/console.js');
-    const { makeAuthority } = await import('../../cli/security/authority-files.js');
-    await makeAuthority(flags.out, openConsole());
+    const { createCaFile } = await import('../../cli/security/authority-files.js');
+    await createCaFile(flags.out, openConsole());
   }
 }

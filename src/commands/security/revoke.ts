@@ -1,5 +1,5 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { queryFlags, questionFlags } from '../../cli/client-flags.js';
+import { queryFlags, confirmationFlags } from '../../cli/client-flags.js';
 import { Args } from '../../cli/oclif.js';
 
 /** Revokes a node's certificate. */
@@ -19,7 +19,7 @@ export default class SecurityRevoke extends BaseCommand {
   static override args = {
     node: Args.string({ description: 'hostname, agent ID, or node ID from "security show"', required: true }),
   };
-  static override flags = questionFlags;
+  static override flags = confirmationFlags;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SecurityRevoke);

@@ -1,5 +1,5 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { patientFlags } from '../../cli/client-flags.js';
+import { longTimeoutFlags } from '../../cli/client-flags.js';
 import { Flags } from '../../cli/oclif.js';
 
 /** Rotates the cluster's CA. */
@@ -21,7 +21,7 @@ export default class SecurityRotate extends BaseCommand {
     exits: '4 admin required · 5 no leader · 6 the cluster is open · 7 some nodes were not updated in time',
   };
   static override changes = true as const;
-  static override baseFlags = patientFlags;
+  static override baseFlags = longTimeoutFlags;
   static override flags = {
     wait: Flags.boolean({ summary: 'wait until all connected nodes have the new CA', default: false }),
     finish: Flags.boolean({
@@ -35,7 +35,7 @@ export default class SecurityRotate extends BaseCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(SecurityRotate);
     const { withSession } = await import('../../cli/cluster/session.js');
-    const { rotateAuthority } = await import('../../cli/security/cluster-nodes.js');
-    await withSession(flags, (session) => rotateAuthority(flags, session));
+    const { rotateClusterCa } = await import('../../cli/security/cluster-nodes.js');
+    await withSession(flags, (session) => rotateClusterCa(flags, session));
   }
 }

@@ -18,8 +18,8 @@ export default class SecurityShow extends BaseCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(SecurityShow);
     const { withSession } = await import('../../cli/cluster/session.js');
-    const { outputFormOf } = await import('../../cli/output-form.js');
+    const { outputFormatOf } = await import('../../cli/output-form.js');
     const { showSecurity } = await import('../../cli/security/cluster-nodes.js');
-    await withSession(flags, (session) => showSecurity(outputFormOf(flags), session));
+    await withSession(flags, (session) => showSecurity(outputFormatOf(flags), session));
   }
 }

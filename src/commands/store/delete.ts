@@ -1,5 +1,5 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { queryFlags, questionFlags } from '../../cli/client-flags.js';
+import { queryFlags, confirmationFlags } from '../../cli/client-flags.js';
 import { keyArgs, revisionFlag } from '../../cli/store/store-flags.js';
 
 /** Deletes keys from the masters' key-value store. */
@@ -24,7 +24,7 @@ export default class StoreDelete extends BaseCommand {
   static override baseFlags = queryFlags;
   static override strict = false;
   static override args = keyArgs;
-  static override flags = { ...revisionFlag, ...questionFlags };
+  static override flags = { ...revisionFlag, ...confirmationFlags };
 
   async run(): Promise<void> {
     const { args, argv, flags } = await this.parse(StoreDelete);

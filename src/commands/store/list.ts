@@ -18,8 +18,8 @@ export default class StoreList extends BaseCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(StoreList);
     const { withSession } = await import('../../cli/cluster/session.js');
-    const { outputFormOf } = await import('../../cli/output-form.js');
+    const { outputFormatOf } = await import('../../cli/output-form.js');
     const { listKeys } = await import('../../cli/store/read-store.js');
-    await withSession(flags, (session) => listKeys({ ...args, form: outputFormOf(flags) }, session));
+    await withSession(flags, (session) => listKeys({ ...args, form: outputFormatOf(flags) }, session));
   }
 }

@@ -1,5 +1,5 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { queryFlags, questionFlags } from '../../cli/client-flags.js';
+import { queryFlags, confirmationFlags } from '../../cli/client-flags.js';
 import { keyArgs, revisionFlag } from '../../cli/store/store-flags.js';
 
 /** Stores stdin as the value of a key. */
@@ -20,7 +20,7 @@ export default class StoreSet extends BaseCommand {
   static override changes = true as const;
   static override baseFlags = queryFlags;
   static override args = keyArgs;
-  static override flags = { ...revisionFlag, ...questionFlags };
+  static override flags = { ...revisionFlag, ...confirmationFlags };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(StoreSet);

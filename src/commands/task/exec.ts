@@ -45,10 +45,10 @@ export default class TaskExec extends BaseCommand {
     const [, ...misplaced] = argv.map(String);
     const { framework, interactive, tty, user } = flags;
     const { withSession } = await import('../../cli/cluster/session.js');
-    const { checkWords, execInTask } = await import('../../cli/task/exec-task.js');
+    const { validateExecArgs, execInTask } = await import('../../cli/task/exec-task.js');
     const options = { reference: args.task, framework, words: after ?? [], misplaced, interactive, tty, user };
     // Validate first. Without `--`, the `-c` of `sh -c` would be reported as an unknown context.
-    checkWords(options);
+    validateExecArgs(options);
     process.exitCode = await withSession(flags, (session) => execInTask(options, session));
   }
 }

@@ -28,10 +28,10 @@ export default class TaskFiles extends BaseCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(TaskFiles);
     const { withSession } = await import('../../cli/cluster/session.js');
-    const { outputFormOf } = await import('../../cli/output-form.js');
+    const { outputFormatOf } = await import('../../cli/output-form.js');
     const { listSandbox } = await import('../../cli/sandbox/list-files.js');
     const { framework, recursive } = flags;
-    const options = { reference: args.task, framework, path: args.path, recursive, form: outputFormOf(flags) };
+    const options = { reference: args.task, framework, path: args.path, recursive, form: outputFormatOf(flags) };
     await withSession(flags, (session) => listSandbox(options, session));
   }
 }

@@ -1,5 +1,5 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { patientFlags } from '../../cli/client-flags.js';
+import { longTimeoutFlags } from '../../cli/client-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
 /** Changes a running task's CPUs and memory. */
@@ -21,7 +21,7 @@ export default class TaskResize extends BaseCommand {
     exits: '3 no such task, or ambiguous · 6 insufficient resources, or its memory is in use · 8 outcome unknown',
   };
   static override changes = 'unless --dry-run' as const;
-  static override baseFlags = patientFlags;
+  static override baseFlags = longTimeoutFlags;
   static override args = {
     task: Args.string({ description: 'task name, ID, or ID prefix or suffix', required: true }),
   };

@@ -19,8 +19,8 @@ export default class TokenList extends BaseCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(TokenList);
     const { withSession } = await import('../../cli/cluster/session.js');
-    const { outputFormOf } = await import('../../cli/output-form.js');
+    const { outputFormatOf } = await import('../../cli/output-form.js');
     const { listTokens } = await import('../../cli/account/tokens.js');
-    await withSession(flags, (session) => listTokens({ form: outputFormOf(flags), user: flags.user }, session));
+    await withSession(flags, (session) => listTokens({ form: outputFormatOf(flags), user: flags.user }, session));
   }
 }

@@ -1,6 +1,6 @@
 import { userArgs } from '../../cli/account/account-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { queryFlags, questionFlags } from '../../cli/client-flags.js';
+import { queryFlags, confirmationFlags } from '../../cli/client-flags.js';
 
 /** Deletes a user account and its tokens. */
 export default class UserDelete extends BaseCommand {
@@ -14,7 +14,7 @@ export default class UserDelete extends BaseCommand {
   static override changes = true as const;
   static override baseFlags = queryFlags;
   static override args = userArgs;
-  static override flags = questionFlags;
+  static override flags = confirmationFlags;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(UserDelete);

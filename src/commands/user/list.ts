@@ -18,8 +18,8 @@ export default class UserList extends BaseCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(UserList);
     const { withSession } = await import('../../cli/cluster/session.js');
-    const { outputFormOf } = await import('../../cli/output-form.js');
+    const { outputFormatOf } = await import('../../cli/output-form.js');
     const { listUsers } = await import('../../cli/account/users.js');
-    await withSession(flags, (session) => listUsers(outputFormOf(flags), session));
+    await withSession(flags, (session) => listUsers(outputFormatOf(flags), session));
   }
 }

@@ -17,8 +17,8 @@ export default class UserShow extends BaseCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(UserShow);
     const { withSession } = await import('../../cli/cluster/session.js');
-    const { outputFormOf } = await import('../../cli/output-form.js');
+    const { outputFormatOf } = await import('../../cli/output-form.js');
     const { showUser } = await import('../../cli/account/users.js');
-    await withSession(flags, (session) => showUser(args.user, outputFormOf(flags), session));
+    await withSession(flags, (session) => showUser(args.user, outputFormatOf(flags), session));
   }
 }

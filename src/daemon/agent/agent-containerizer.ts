@@ -2,43 +2,43 @@
 import { mkdirSync, realpathSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Logger } from '../../base/system/logger.js';
-import { Containerizers } from '../../runtime/containerizers.js';
+import { ComposingContainerizer } from '../../runtime/containerizers.js';
 import { DockerContainerizer } from '../../runtime/docker/docker-containerizer.js';
-import type { Engine } from '../../runtime/docker/engine/engine.js';
-import { EngineClient } from '../../runtime/docker/engine/engine-client.js';
-import { lookAtEngine } from '../../runtime/docker/engine-finding.js';
+import type { DockerEngine } from '../../runtime/docker/engine/engine.js';
+import { DockerEngineClient } from '../../runtime/docker/engine/engine-client.js';
+import { checkDockerEngine } from '../../runtime/docker/engine-finding.js';
 import { readBootId } from '../../runtime/fingerprint/machine.js';
 import { createLinuxContainerizer } from '../../runtime/linux-containerizer.js';
 import type { LinuxContainerizerOptions } from '../../runtime/linux-containerizer-options.js';
 import { findMissingProgram } from '../../runtime/lxc/programs.js';
-import { lackingForSystem } from '../../runtime/lxc/support.js';
+import { findLxcIsolationConflict } from '../../runtime/lxc/support.js';
 import type { AgentConfig } from '../config/agent-config.js';
 import { checkpointDirectory } from './checkpoint/location.js';
-import { rememberIsolation, settleIsolation } from './shell/settled-isolation.js';
+import { storeIsolation, resolveAgentIsolation } from './shell/settled-isolation.js';
 
 export async function createAgentContainerizer(
   config: AgentConfig,
   options: LinuxContainerizerOptions,
   hasRunBefore: boolean,
-): Promise<Containerizers> {
+): Promise<ComposingContainerizer> {
   const { isolation: asked, cgroupsRoot, logger } = options;
   const directory = checkpointDirectory(config.workDir);
-  const isolation = await settleIsolation({ asked, cgroupsRoot, directory, hasRunBefore, logger });
+  const isolation = await resolveAgentIsolation({ asked, cgroupsRoot, directory, hasRunBefore, logger });
   const mesos = await createLinuxContainerizer({ ...options, isolation });
-  await rememberIsolation(directory, mesos.isolation);
-  if (process.getuid?.() === 0 && mesos.isolation.includes('namespaces/user')) announceWay(config.workDir, logger);
-  if (config.containerizers.includes('lxc')) announceLxc(mesos.isolation, logger);
-  const engine = new EngineClient(config.dockerSocket);
+  await storeIsolation(directory, mesos.isolation);
+  if (process.getuid?.() === 0 && mesos.isolation.includes('namespaces/user')) warnIfNotTraversable(config.workDir, logger);
+  if (config.containerizers.includes('lxc')) warnIfLxcUnavailable(mesos.isolation, logger);
+  const engine = new DockerEngineClient(config.dockerSocket);
   const docker = await createDockerContainerizer(config, engine, options, () => mesos.usesVolumeLinks());
-  if (config.containerizers.includes('docker')) void announceEngine(engine, logger);
-  return new Containerizers({ enabled: config.containerizers, mesos, others: { docker } });
+  if (config.containerizers.includes('docker')) void logDockerStatus(engine, logger);
+  return new ComposingContainerizer({ enabled: config.containerizers, mesos, others: { docker } });
 }
 
 /**
  * Warns about ancestors of the work directory that lack o+x. Root in a user namespace is unprivileged on the host and
  * cannot traverse them.
  */
-function announceWay(workDir: string, logger: Logger): void {
+function warnIfNotTraversable(workDir: string, logger: Logger): void {
   for (let path = realpathSync(workDir); ; path = dirname(path)) {
     if ((statSync(path).mode & 0o001) === 0)
       logger.warn(
@@ -49,24 +49,24 @@ function announceWay(workDir: string, logger: Logger): void {
   }
 }
 
-function announceLxc(isolation: readonly string[], logger: Logger): void {
+function warnIfLxcUnavailable(isolation: readonly string[], logger: Logger): void {
   const missing = findMissingProgram();
-  const lack = missing === undefined ? lackingForSystem(isolation) : `${missing}: apt-get install lxc`;
+  const lack = missing === undefined ? findLxcIsolationConflict(isolation) : `${missing}: apt-get install lxc`;
   if (lack !== undefined) logger.warn({ lack }, 'tasks that ask for a container of LXC fail on this agent');
 }
 
 /**
  * Logs whether the Docker daemon is reachable. Failure is only a warning, because it may be up when a task needs it.
  */
-async function announceEngine(engine: Engine, logger: Logger): Promise<void> {
-  const { found, remedy, state } = await lookAtEngine(engine);
+async function logDockerStatus(engine: DockerEngine, logger: Logger): Promise<void> {
+  const { found, remedy, state } = await checkDockerEngine(engine);
   if (state === 'ok') logger.info({ engine: found }, 'tasks can have containers of a Docker engine');
   else logger.warn({ remedy }, state === 'missing' ? `tasks that need a Docker engine fail: ${found}` : found);
 }
 
 async function createDockerContainerizer(
   config: AgentConfig,
-  engine: Engine,
+  engine: DockerEngine,
   options: LinuxContainerizerOptions,
   usesVolumeLinks: () => boolean,
 ): Promise<DockerContainerizer> {

@@ -1,9 +1,9 @@
 /** Converts the core's exit reason into the result for the agent's caller, with suggested fixes. */
 import { MesoError } from '../../base/error.js';
-import type { AgentEnd } from './agent-handle.js';
-import type { CoreEnd } from './core/protocol.js';
+import type { AgentExit } from './agent-handle.js';
+import type { AgentCoreExit } from './core/protocol.js';
 
-export function agentEndOf(end: CoreEnd, workDir: string): AgentEnd {
+export function toAgentExit(end: AgentCoreExit, workDir: string): AgentExit {
   switch (end.kind) {
     case 'duplicate':
       return {

@@ -1,16 +1,16 @@
 /** Starts an agent in a secured cluster, with the keys in its work directory or with a join token that obtains them. */
 import { messageOf } from '../../base/error.js';
 import { DEFAULT_MASTER_PORT, splitAddress } from '../../net/address.js';
-import { addressTowards } from '../../net/route.js';
+import { sourceAddressFor } from '../../net/route.js';
 import type { Trust } from '../../net/trust.js';
 import type { AgentConfig } from '../config/agent-config.js';
 import { AgentKeys, type AgentKeysOptions } from '../security/agent-keys.js';
 import { hasKeys } from '../security/key-files.js';
-import type { OwnTls } from '../security/own-tls.js';
-import { persist } from '../security/persist.js';
+import type { OperatorTls } from '../security/own-tls.js';
+import { retryWithBackoff } from '../security/persist.js';
 import { chooseSecurity, type SecurityMode } from '../security/security-mode.js';
 
-const NO_WAY = 'there is no way to the masters';
+const NO_ROUTE = 'there is no way to the masters';
 
 export interface AgentSecurity {
   readonly mode: Exclude<SecurityMode, 'off'>;
@@ -42,21 +42,21 @@ export function securityOfAgent(config: AgentConfig): SecurityMode {
 export async function openAgentSecurity(
   config: AgentConfig,
   hasTasks: boolean,
-  surroundings: Omit<AgentKeysOptions, 'config'>,
+  deps: Omit<AgentKeysOptions, 'config'>,
 ): Promise<AgentSecurity | undefined> {
   const mode = securityOfAgent(config);
   if (mode === 'off') return undefined;
-  const keys = await AgentKeys.open({ ...surroundings, config });
+  const keys = await AgentKeys.open({ ...deps, config });
   // The learned masters come second, because they may be in another network than the configured ones.
   const findIp = () =>
     addressTowardsAny(config.masters)
-      .catch(() => addressTowardsAny(surroundings.masters?.() ?? config.masters))
+      .catch(() => addressTowardsAny(deps.masters?.() ?? config.masters))
       .catch((error: unknown) => {
         if (!hasTasks) throw error;
-        surroundings.logger.warn({ error: messageOf(error) }, `${NO_WAY}: listening at all addresses, for its tasks`);
+        deps.logger.warn({ error: messageOf(error) }, `${NO_ROUTE}: listening at all addresses, for its tasks`);
         return '0.0.0.0';
       });
-  const ip = config.hasOwnIp === false ? await persist(surroundings, NO_WAY, findIp) : config.ip;
+  const ip = config.hasOwnIp === false ? await retryWithBackoff(deps, NO_ROUTE, findIp) : config.ip;
   const { ring } = keys;
   return { mode, keys, ip, masters: { role: 'master', keys: ring } };
 }
@@ -65,14 +65,14 @@ export async function openAgentSecurity(
  * Returns the trust settings for an unsecured cluster with operator-supplied certificates: a master's certificate must
  * match the dialed name.
  */
-export function mastersBehind({ authorities, shown, takesPlain }: OwnTls): Trust | undefined {
+export function masterTrustOf({ authorities, shown, takesPlain }: OperatorTls): Trust | undefined {
   return shown && { authorities, plainToo: takesPlain };
 }
 
 /** Returns this machine's source address toward the first master that has a route. */
 async function addressTowardsAny(masters: readonly string[]): Promise<string> {
   const addresses = masters.map((master) => splitAddress(master) ?? { host: master, port: DEFAULT_MASTER_PORT });
-  return Promise.any(addresses.map(addressTowards)).catch((error: AggregateError) => {
+  return Promise.any(addresses.map(sourceAddressFor)).catch((error: AggregateError) => {
     throw error.errors[0];
   });
 }

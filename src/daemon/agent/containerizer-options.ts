@@ -5,11 +5,11 @@ import type { RangeList } from '../../offers/resources/resource-value.js';
 import type { LinuxContainerizerOptions } from '../../runtime/linux-containerizer-options.js';
 import { openRuntimeDir } from '../../runtime/runtime-dir.js';
 import type { AgentConfig } from '../config/agent-config.js';
-import { findKeptKeys, ownKeyDirectories } from './access/key-keepers.js';
+import { findKeysOwnedBy, ownKeyDirectories } from './access/key-keepers.js';
 import { checkpointDirectory } from './checkpoint/location.js';
 import { masterDirectoryFinder } from './master-directories.js';
 
-interface Surroundings extends Pick<LinuxContainerizerOptions, 'events' | 'logger' | 'networks'> {
+interface ContainerizerDeps extends Pick<LinuxContainerizerOptions, 'events' | 'logger' | 'networks'> {
   /** An earlier process has used the work directory. */
   readonly hasRunBefore: boolean;
   readonly offeredPorts: RangeList;
@@ -18,7 +18,7 @@ interface Surroundings extends Pick<LinuxContainerizerOptions, 'events' | 'logge
 /** Builds the options and creates the runtime directory if necessary. */
 export function containerizerOptions(
   config: AgentConfig,
-  { hasRunBefore, offeredPorts, ...more }: Surroundings,
+  { hasRunBefore, offeredPorts, ...more }: ContainerizerDeps,
 ): LinuxContainerizerOptions {
   return {
     runtimeDir: openRuntimeDir(config.workDir, { isNew: !hasRunBefore }),
@@ -54,7 +54,7 @@ export function containerizerOptions(
       killsAtQuota: config.xfsKillsContainers,
     },
     switchUser: config.switchUser,
-    findKept: (user) => findKeptKeys(config.workDir, user),
+    findKept: (user) => findKeysOwnedBy(config.workDir, user),
     maxLogSizeBytes: config.maxLogSizeBytes,
     maxLogFiles: config.maxLogFiles,
     volumeDriverDirs: config.volumeDriverDirs,

@@ -22,16 +22,16 @@ import { describeLimits } from '../../runtime/fingerprint/capacity.js';
 import { readBootId, readCapacity } from '../../runtime/fingerprint/machine.js';
 import type { LinuxContainerizerOptions } from '../../runtime/linux-containerizer-options.js';
 import type { Images } from '../../runtime/provision/images.js';
-import { explainCopy } from '../../runtime/runtime-dir.js';
+import { explainCopiedWorkDir } from '../../runtime/runtime-dir.js';
 import { SandboxCollector } from '../../runtime/sandbox/collector.js';
 import { SandboxFiles } from '../../runtime/sandbox/files.js';
-import { findPlaces } from '../../runtime/volumes/volume.js';
+import { findVolumeDisks } from '../../runtime/volumes/volume.js';
 import { VolumeDirectories } from '../../runtime/volumes/volume-directories.js';
 import type * as checkpoint from '../../wire/gen/mesoctl-checkpoint.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { AgentConfig } from '../config/agent-config.js';
 import { cpusOfTasks } from '../config/load-config.js';
-import { showLog } from '../http/files.js';
+import { serveExternalLog } from '../http/files.js';
 import { Verbosity } from '../http/verbosity.js';
 import { MESOS_API_VERSION, readProductVersion } from '../http/version.js';
 import { awaitAddresses } from '../lifecycle/await-address.js';
@@ -40,39 +40,39 @@ import { type AdvertisedAddress, advertisedAddress } from '../lifecycle/own-addr
 import { removeReadyFile, writeReadyFile } from '../lifecycle/ready-file.js';
 import { createWorkDir } from '../lifecycle/work-dir.js';
 import { sortByName } from '../metrics/snapshot.js';
-import { type OwnTls, readOwnTls, securePortOf } from '../security/own-tls.js';
-import { fileJudge } from './access/file-rules.js';
+import { type OperatorTls, readOperatorTls, securePortOf } from '../security/own-tls.js';
+import { createFileAuthorizer } from './access/file-rules.js';
 import { createFindRevoked } from './access/find-revoked.js';
 import { type AgentAccess, openAgentAccess } from './access/open-access.js';
 import { ticketReader } from './access/ticket-reader.js';
 import { createAgentContainerizer } from './agent-containerizer.js';
-import { agentEndOf } from './agent-end.js';
-import type { AgentEnd, AgentHandle } from './agent-handle.js';
-import { type AgentSecurity, mastersBehind, openAgentSecurity, securityOfAgent } from './agent-security.js';
+import { toAgentExit } from './agent-end.js';
+import type { AgentExit, AgentHandle } from './agent-handle.js';
+import { type AgentSecurity, masterTrustOf, openAgentSecurity, securityOfAgent } from './agent-security.js';
 import { checkpointDirectory } from './checkpoint/location.js';
 import { SqliteCheckpointStore } from './checkpoint/sqlite-store.js';
 import { containerizerOptions } from './containerizer-options.js';
-import type { OuterContainer } from './containers/client-container.js';
+import type { ParentContainer } from './containers/client-container.js';
 import type { ClientContainers } from './containers/client-containers.js';
 import { formatContainerId } from './containers/container-id.js';
 import { createClientContainers } from './containers/create-client-containers.js';
-import { Ends } from './containers/ends.js';
+import { ContainerExitTracker } from './containers/ends.js';
 import type { AgentCore } from './core/agent-core.js';
 import { createAgentCore } from './core/agent-core.js';
 import type { AgentView } from './core/model/view.js';
-import type { CheckpointState, ContainerFate, CoreEnd } from './core/protocol.js';
+import type { CheckpointState, RecoveredContainerState, AgentCoreExit } from './core/protocol.js';
 import { type AgentDrivers, openDrivers } from './drivers/open-drivers.js';
 import { collectMetrics, type MetricSources } from './http/agent-metrics.js';
-import { Waits } from './http/containers/waits.js';
+import { ContainerWaiters } from './http/containers/waits.js';
 import { exposeAgent } from './http/exposed-metrics.js';
 import { listenAsAgent } from './http/listen.js';
-import type { AgentSite } from './http/site.js';
+import type { AgentHandlerContext } from './http/site.js';
 import { createAgentImages } from './images/agent-images.js';
 import type { ContainerImages } from './images/container-images.js';
 import { KnownMasters } from './known-masters.js';
 import { type AgentNetworks, createAgentNetworks } from './networks/agent-networks.js';
 import { openGauges } from './oversubscription/create-oversubscription.js';
-import { findHost, type Host } from './sessions/host.js';
+import { findExecTarget, type ExecTarget } from './sessions/host.js';
 import { Sessions } from './sessions/sessions.js';
 import { type Admission, admit } from './shell/admission.js';
 import { createAgentFetcher } from './shell/agent-fetcher.js';
@@ -80,12 +80,12 @@ import { describeMachine } from './shell/agent-info.js';
 import { AgentShell } from './shell/agent-shell.js';
 import { requireCheckpointed } from './shell/checkpointed-resources.js';
 import { expectedVolumes } from './shell/expected-volumes.js';
-import { findFates } from './shell/fates.js';
-import { Guests } from './shell/guests.js';
+import { recoverContainerStates } from './shell/fates.js';
+import { ExecProcesses } from './shell/guests.js';
 import { Sandboxes } from './shell/sandboxes.js';
 
 /** Overrides of system dependencies, for tests. */
-export interface AgentParts {
+export interface AgentOverrides {
   createContainerizer?(options: LinuxContainerizerOptions): Promise<Containerizer>;
   readonly bootId?: string | undefined;
   readonly images?: Images | undefined;
@@ -108,11 +108,11 @@ export async function startAgent(
   config: AgentConfig,
   logger: Logger,
   signal?: AbortSignal,
-  parts: AgentParts = {},
+  parts: AgentOverrides = {},
 ): Promise<AgentHandle> {
   const settled = { ...config, workDir: absolute(config.workDir) };
   securityOfAgent(settled);
-  const tls = readOwnTls(settled, logger);
+  const tls = readOperatorTls(settled, logger);
   await awaitAddresses(settled, { clock: systemClock, logger, signal });
   createWorkDir(settled.workDir);
   const starting = new RunningAgent(settled, tls, logger, parts);
@@ -129,7 +129,7 @@ export async function startAgent(
 class RunningAgent implements AgentHandle {
   readonly #config: AgentConfig;
   readonly #logger: Logger;
-  readonly #parts: AgentParts;
+  readonly #parts: AgentOverrides;
   readonly #lifecycle: Lifecycle;
   readonly #startedAt = systemClock.now();
   readonly #files = new SandboxFiles();
@@ -141,18 +141,18 @@ class RunningAgent implements AgentHandle {
   readonly #networks: AgentNetworks | undefined;
   readonly #store: SqliteCheckpointStore;
   readonly #registered = deferred<string>();
-  readonly #ended = deferred<AgentEnd>();
+  readonly #ended = deferred<AgentExit>();
   #bound: Endpoint = { ip: '', port: 0 };
   #address: AdvertisedAddress = { ip: '', port: 0, hostname: '' };
   #containerizer: Containerizer | undefined;
-  #guests: Guests | undefined;
+  #execProcesses: ExecProcesses | undefined;
   #sessions: Sessions | undefined;
   #clientContainers: ClientContainers | undefined;
-  readonly #ends = new Ends();
+  readonly #exits = new ContainerExitTracker();
   /** Set before the server starts listening. */
   #access: AgentAccess = {};
   #drivers: AgentDrivers | undefined;
-  readonly #tls: OwnTls;
+  readonly #tls: OperatorTls;
   readonly #masters: KnownMasters;
   /** Undefined in an unsecured cluster. */
   #security: AgentSecurity | undefined;
@@ -163,7 +163,7 @@ class RunningAgent implements AgentHandle {
   /** Container exits reported before the core finished recovery. */
   #early: { readonly termination: ContainerTermination; readonly handled: () => void }[] = [];
 
-  constructor(config: AgentConfig, tls: OwnTls, logger: Logger, parts: AgentParts) {
+  constructor(config: AgentConfig, tls: OperatorTls, logger: Logger, parts: AgentOverrides) {
     this.#config = config;
     this.#logger = logger;
     this.#parts = parts;
@@ -232,7 +232,7 @@ class RunningAgent implements AgentHandle {
     return this.#registered.promise;
   }
 
-  get ended(): Promise<AgentEnd> {
+  get ended(): Promise<AgentExit> {
     return this.#ended.promise;
   }
 
@@ -240,7 +240,7 @@ class RunningAgent implements AgentHandle {
   async start(signal?: AbortSignal): Promise<void> {
     let state = await this.#store.load();
     const hasRunBefore = state.agent !== undefined;
-    await showLog('/slave/log', { config: this.#config, files: this.#files, logger: this.#logger });
+    await serveExternalLog('/slave/log', { config: this.#config, files: this.#files, logger: this.#logger });
     const waiting = signal === undefined ? this.#lifecycle.signal : AbortSignal.any([signal, this.#lifecycle.signal]);
     const bootId = this.#parts.bootId ?? (await readBootId());
     const hasTasks = state.agent?.boot_id === bootId && state.tasks.length > 0;
@@ -270,9 +270,9 @@ class RunningAgent implements AgentHandle {
       hasRunBefore,
       Resources.of(agentInfo.resources ?? []).ranges('ports'),
     );
-    this.#fetcher.forgetFiles();
+    this.#fetcher.clearCache();
     this.#clientContainers?.load(state.containers);
-    const fates = await findFates(containerizer, state, this.#config.cgroupsEnableCfs);
+    const fates = await recoverContainerStates(containerizer, state, this.#config.cgroupsEnableCfs);
     await this.#images.recover(fates);
     await this.#clientContainers?.settle(fates);
     const core = createAgentCore({
@@ -315,7 +315,7 @@ class RunningAgent implements AgentHandle {
     this.#drivers = openDrivers({ ...common, config: this.#config, findView: () => this.#findView() });
     this.#bound = await listenAsAgent({
       ...common,
-      site: this.#createSite(),
+      site: this.#createHandlerContext(),
       lifecycle: this.#lifecycle,
       drivers: this.#drivers,
       isSecured: this.#security !== undefined,
@@ -336,7 +336,7 @@ class RunningAgent implements AgentHandle {
     return this.#address;
   }
 
-  #createSite(): AgentSite {
+  #createHandlerContext(): AgentHandlerContext {
     const agent = this;
     return {
       config: this.#config,
@@ -348,7 +348,7 @@ class RunningAgent implements AgentHandle {
       },
       files: this.#files,
       judgeFiles: (exchange, actions) =>
-        fileJudge(exchange, { view: this.#core?.view, workDir: this.#config.workDir }, actions),
+        createFileAuthorizer(exchange, { view: this.#core?.view, workDir: this.#config.workDir }, actions),
       verbosity: new Verbosity(this.#logger, this.#config.logLevel),
       findView: () => this.#findView(),
       findExecutors: () => (this.#core?.view.recovered === true ? this.#shell?.executors : undefined),
@@ -366,8 +366,8 @@ class RunningAgent implements AgentHandle {
       get containers() {
         return present(agent.#clientContainers, 'an agent that has recovered has its containerizer');
       },
-      ends: this.#ends,
-      waits: new Waits(),
+      ends: this.#exits,
+      waits: new ContainerWaiters(),
       sandboxPath: (run) => this.#sandboxPath(run),
       metrics: () => sortByName(collectMetrics(this.#metricSources())),
       expose: async (into) => {
@@ -377,25 +377,25 @@ class RunningAgent implements AgentHandle {
     };
   }
 
-  #sandboxPath({ container, executorId, frameworkId }: Parameters<AgentSite['sandboxPath']>[0]): string {
+  #sandboxPath({ container, executorId, frameworkId }: Parameters<AgentHandlerContext['sandboxPath']>[0]): string {
     const { id: containerId, parentId } = container;
     return this.#sandboxes.path({ agentId: this.agentId ?? '', frameworkId, executorId, containerId, parentId });
   }
 
-  #findTaskHost(id: mesos.ContainerID): Host | undefined {
-    const surroundings = {
+  #findTaskHost(id: mesos.ContainerID): ExecTarget | undefined {
+    const deps = {
       agentId: this.agentId ?? '',
       config: this.#config,
       workDir: this.#config.workDir,
       endpoint: hostAndPort(this.#address.ip, this.#address.port),
-      sandboxPath: (run: Parameters<AgentSite['sandboxPath']>[0]) => this.#sandboxPath(run),
+      sandboxPath: (run: Parameters<AgentHandlerContext['sandboxPath']>[0]) => this.#sandboxPath(run),
       imageOf: (containerId: string) => this.#images.find(containerId),
     };
-    const host = this.#core && findHost(this.#core.view, id.value, surroundings);
+    const host = this.#core && findExecTarget(this.#core.view, id.value, deps);
     return host !== undefined && formatContainerId(host.id) === formatContainerId(id) ? host : undefined;
   }
 
-  #findTaskContainer(id: mesos.ContainerID): OuterContainer | undefined {
+  #findTaskContainer(id: mesos.ContainerID): ParentContainer | undefined {
     const host = this.#findTaskHost(id);
     return host && { ...host, sandbox: { path: host.sandboxDir, top: host.sandboxDir } };
   }
@@ -450,11 +450,11 @@ class RunningAgent implements AgentHandle {
       logger: this.#logger,
     });
     const containerizer = await create(options).catch((error: unknown) => {
-      throw explainCopy(error, config.workDir);
+      throw explainCopiedWorkDir(error, config.workDir);
     });
     this.#containerizer = containerizer;
-    const guests = new Guests(containerizer);
-    this.#guests = guests;
+    const guests = new ExecProcesses(containerizer);
+    this.#execProcesses = guests;
     this.#sessions = new Sessions({
       guests,
       containerizer,
@@ -477,31 +477,31 @@ class RunningAgent implements AgentHandle {
 
   /** Handles a container exit. Resolves once it is durable. */
   #onTerminated(termination: ContainerTermination): Promise<void> {
-    const heard = this.#hear(termination);
+    const processed = this.#routeTermination(termination);
     const release = () => this.#images.release(termination.containerId);
-    heard.then(release, release);
-    return heard;
+    processed.then(release, release);
+    return processed;
   }
 
-  #hear(termination: ContainerTermination): Promise<void> {
-    if (this.#guests?.onTerminated(termination) === true) return Promise.resolve();
+  #routeTermination(termination: ContainerTermination): Promise<void> {
+    if (this.#execProcesses?.onTerminated(termination) === true) return Promise.resolve();
     const ofClient = this.#clientContainers?.onTerminated(termination);
     if (ofClient !== undefined) return ofClient;
-    if (this.#shell?.hasRecovered === true) return this.#tell(this.#shell, termination);
+    if (this.#shell?.hasRecovered === true) return this.#publishTermination(this.#shell, termination);
     return new Promise((handled) => this.#early.push({ termination, handled }));
   }
 
   /** Reports an exit to the core and to waiting clients. Resolves once the core has processed it. */
-  #tell(shell: AgentShell, termination: ContainerTermination): Promise<void> {
-    const heard = shell.onTerminated(termination);
-    this.#ends.tell(termination, heard);
-    return heard;
+  #publishTermination(shell: AgentShell, termination: ContainerTermination): Promise<void> {
+    const processed = shell.onTerminated(termination);
+    this.#exits.tell(termination, processed);
+    return processed;
   }
 
   async #recover(
     core: AgentCore,
     containerizer: Containerizer,
-    found: { readonly state: CheckpointState; readonly fates: ReadonlyMap<string, ContainerFate> },
+    found: { readonly state: CheckpointState; readonly fates: ReadonlyMap<string, RecoveredContainerState> },
   ): Promise<void> {
     this.#core = core;
     const shell = new AgentShell({
@@ -518,7 +518,7 @@ class RunningAgent implements AgentHandle {
       images: this.#images,
       executorKey: this.#access.executorKey,
       drivers: this.#drivers,
-      masters: this.#security?.masters ?? mastersBehind(this.#tls),
+      masters: this.#security?.masters ?? masterTrustOf(this.#tls),
       discovery: this.#masters,
       onKeysNotice: (withinMs) => this.#security?.keys.renewWithin(withinMs),
       locate: () => this.#locate(),
@@ -532,7 +532,7 @@ class RunningAgent implements AgentHandle {
     await shell.recover(found.state, found.fates);
     this.#recoveryMs = systemClock.now().monotonicMs - this.#startedAt.monotonicMs;
     for (const { handled, termination } of this.#early.splice(0))
-      this.#tell(shell, termination).then(handled, () => undefined);
+      this.#publishTermination(shell, termination).then(handled, () => undefined);
   }
 
   /** Logs missing volume directories, and deletes the remains of destroyed volumes in the background. */
@@ -543,7 +543,7 @@ class RunningAgent implements AgentHandle {
         'the directory of a volume is missing: tasks that need it fail; bring it back, or destroy the volume',
       );
     const repeated = new Set(state.operations.map(({ uuid }) => formatUuid(uuid)));
-    const places = findPlaces(this.#core?.view.agentInfo.resources ?? []);
+    const places = findVolumeDisks(this.#core?.view.agentInfo.resources ?? []);
     const leftovers = await this.#volumes.findLeftovers(places, repeated);
     void this.#volumes.remove(leftovers);
   }
@@ -566,9 +566,9 @@ class RunningAgent implements AgentHandle {
   }
 
   /** Stops the agent. If the checkpoint was cleared, it first kills client containers, which would be orphaned. */
-  async #leave(end: CoreEnd): Promise<void> {
+  async #leave(end: AgentCoreExit): Promise<void> {
     if (end.kind === 'unregistered' || end.kind === 'shut-down') await this.#clientContainers?.end();
-    await this.#end(agentEndOf(end, this.#config.workDir), end.kind);
+    await this.#end(toAgentExit(end, this.#config.workDir), end.kind);
   }
 
   async #fail(error: unknown): Promise<void> {
@@ -578,7 +578,7 @@ class RunningAgent implements AgentHandle {
     await this.#end({ kind: 'failed', error: failure }, 'failure');
   }
 
-  async #end(end: AgentEnd, reason: string): Promise<void> {
+  async #end(end: AgentExit, reason: string): Promise<void> {
     await this.#lifecycle.stop(reason);
     this.#ended.resolve(end);
   }

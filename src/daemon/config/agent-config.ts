@@ -1,4 +1,4 @@
-import type { Place } from '../../net/place.js';
+import type { SocketEndpoint } from '../../net/place.js';
 import type { CapabilityName } from '../../runtime/capability-sets.js';
 import type { HugetlbLimits } from '../../runtime/cgroups/hugetlb.js';
 import type { IoLimits } from '../../runtime/cgroups/io.js';
@@ -6,7 +6,7 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import type { AgentAccessConfig } from './agent-access-flags.js';
 import type { AgentDriverConfig } from './agent-driver-flags.js';
 import type { DaemonConfig } from './daemon-config.js';
-import type { ImageCollection } from './image-kinds.js';
+import type { ImageGcConfig } from './image-kinds.js';
 
 /** Validated settings of an agent; one field per flag (docs/protocol.md#flags). */
 export interface AgentConfig extends DaemonConfig, AgentAccessConfig, AgentDriverConfig {
@@ -89,7 +89,7 @@ export interface AgentConfig extends DaemonConfig, AgentAccessConfig, AgentDrive
   readonly fetcherCommands: Readonly<Record<string, string>>;
   readonly frameworksHome?: string | undefined;
   /** Endpoint of the Docker daemon. */
-  readonly dockerSocket: Place;
+  readonly dockerSocket: SocketEndpoint;
   /** A URL, or an absolute directory. */
   readonly dockerRegistry: string;
   /** Mirror URLs, keyed by registry name. */
@@ -100,7 +100,7 @@ export interface AgentConfig extends DaemonConfig, AgentAccessConfig, AgentDrive
   readonly dockerCertsDir: string;
   /** Defaults to a directory in the work directory. */
   readonly dockerStoreDir?: string | undefined;
-  readonly imageCollection: ImageCollection;
+  readonly imageCollection: ImageGcConfig;
   /** Directories under which missing host path volumes are created. Absolute and without `..`. */
   readonly volumeCreationDirs?: readonly string[] | undefined;
   /** Absolute directories to search for volume drivers, in order. */

@@ -1,6 +1,6 @@
 /** The flags of `mesoctl agent join`, one row each: names, defaults and limits as in Mesos (docs/protocol.md#flags). */
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
-import type { Place } from '../../net/place.js';
+import type { SocketEndpoint } from '../../net/place.js';
 import { parseAttributes } from '../../offers/resources/attributes.js';
 import { Resources } from '../../offers/resources/resources.js';
 import type { CapabilityName } from '../../runtime/capability-sets.js';
@@ -14,7 +14,7 @@ import { validateRole } from '../../wire/validation/roles.js';
 import { AGENT_ACCESS_FLAGS } from './agent-access-flags.js';
 import { AGENT_DRIVER_FLAGS } from './agent-driver-flags.js';
 import { AGENT_IMAGE_FLAGS } from './agent-image-flags.js';
-import { doubtAboutAttributes } from './doubts.js';
+import { attributesWarning } from './doubts.js';
 import { type FlagTable, flag, optionalFlag } from './flag.js';
 import * as kinds from './flag-kinds.js';
 import * as imageKinds from './image-kinds.js';
@@ -43,7 +43,7 @@ export const AGENT_FLAGS = {
     summary: 'agent attributes, as name:value;...',
     kind: {
       ...kinds.textOf('ATTRIBUTES', 'attributes, for example rack:b2;ssd:1', checkAttributes),
-      doubt: doubtAboutAttributes,
+      warningFor: attributesWarning,
     },
     group: 'cluster',
   }),
@@ -101,7 +101,7 @@ export const AGENT_FLAGS = {
   oversubscribedResources: optionalFlag<string>({
     name: 'oversubscribed-resources',
     summary: 'revocable resources to offer with --resource-estimator=fixed; the maximum with pressure',
-    kind: kinds.textOf('RESOURCES', 'cpus, memory and the like, for example cpus:4;mem:8192', checkLent),
+    kind: kinds.textOf('RESOURCES', 'cpus, memory and the like, for example cpus:4;mem:8192', checkOversubscribed),
     group: 'isolation',
   }),
   oversubscribedResourcesIntervalMs: flag<number>(
@@ -438,11 +438,11 @@ export const AGENT_FLAGS = {
     kind: kinds.path,
     group: 'tasks',
   }),
-  dockerSocket: flag<Place>(
+  dockerSocket: flag<SocketEndpoint>(
     {
       name: 'docker-socket',
       summary: 'Docker Engine socket for --containerizers=docker',
-      kind: imageKinds.enginePlace,
+      kind: imageKinds.dockerEndpoint,
       group: 'tasks',
     },
     '/var/run/docker.sock',
@@ -525,7 +525,7 @@ function checkResources(text: string): Rejection | undefined {
 }
 
 /** Validates --oversubscribed-resources. Reservations and disk info are rejected, because they cannot be revocable. */
-function checkLent(text: string): Rejection | undefined {
+function checkOversubscribed(text: string): Rejection | undefined {
   const resources = Resources.parse(text);
   if (isRejection(resources)) return resources;
   const isPlain = resources.entries.every(({ kind }) => kind.reservations.length === 0 && kind.disk === undefined);

@@ -52,7 +52,7 @@ export const AGENT_IMAGE_FLAGS = {
     kind: kinds.path,
     group: 'storage',
   }),
-  imageCollection: flag<imageKinds.ImageCollection>(
+  imageCollection: flag<imageKinds.ImageGcConfig>(
     {
       name: 'image-gc-config',
       summary: 'image garbage collection settings: disk headroom, check interval and excluded images',

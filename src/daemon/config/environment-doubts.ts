@@ -1,13 +1,13 @@
 /** Warns about misspelled MESOS_* environment variables, which service managers pass on unchecked. */
-import { findNearest, mistakesIn } from '../../base/text/nearest.js';
+import { findNearest, typoDistance } from '../../base/text/nearest.js';
 import { environmentNamesOf, type FlagTable } from './flag.js';
 import { MESOS_AGENT_FLAGS, MESOS_MASTER_FLAGS } from './mesos-flags.js';
 
 const PREFIX = 'MESOS_';
 /** Maximum edit distance. A higher value would report unrelated Mesos variables as typos. */
-const MOST_MISTAKES = 2;
+const MAX_EDIT_DISTANCE = 2;
 /** Variables of Mesos and of its start scripts, which are not misspellings of ours. */
-const OF_OTHERS = [
+const MESOS_VARIABLES = [
   'ARGS',
   'HOME',
   'HOST',
@@ -17,18 +17,18 @@ const OF_OTHERS = [
 /**
  * Returns a warning for each likely typo. `other` holds the flags of the other daemon, which may share the environment.
  */
-export function doubtsAboutEnvironment(
+export function environmentWarnings(
   env: Readonly<Record<string, string | undefined>>,
   own: FlagTable,
   other: FlagTable,
 ): readonly string[] {
   const ownNames = namesOf(own);
-  const known = new Set([...ownNames, ...namesOf(other), ...OF_OTHERS].map((name) => `${PREFIX}${name}`));
+  const known = new Set([...ownNames, ...namesOf(other), ...MESOS_VARIABLES].map((name) => `${PREFIX}${name}`));
   return Object.entries(env).flatMap(([name, value = '']) => {
     if (!name.toUpperCase().startsWith(PREFIX) || value === '' || known.has(name)) return [];
     const typed = name.slice(PREFIX.length).toUpperCase();
     const meant = findNearest(typed, ownNames);
-    if (meant === undefined || mistakesIn(typed, meant) > MOST_MISTAKES) return [];
+    if (meant === undefined || typoDistance(typed, meant) > MAX_EDIT_DISTANCE) return [];
     return [`${name} does nothing: is ${PREFIX}${meant} meant?`];
   });
 }

@@ -14,9 +14,9 @@ import { parseValue } from '../../offers/resources/value-text.js';
 import type { NamedAddress } from '../../raft/node/settings.js';
 import { type CapabilityName, findCapability } from '../../runtime/capability-sets.js';
 import * as mesos from '../../wire/gen/mesos.js';
-import { decodeJsonValue, parseWrittenJsonText } from '../../wire/json.js';
+import { decodeJsonValue, parseHandwrittenJsonText } from '../../wire/json.js';
 import { MEMBER_NAME } from '../../wire/validation/extension-call.js';
-import { doubtAboutPath } from './doubts.js';
+import { pathWarning } from './doubts.js';
 import type { FlagKind } from './flag.js';
 
 export type { NamedAddress };
@@ -144,7 +144,7 @@ export const path: FlagKind<string> = {
     const plain = value.replace(/^file:\/\/(?:localhost(?=\/))?/, '');
     return plain === '' || plain.includes('\0') ? reject('invalid', 'must be a path') : plain;
   },
-  doubt: doubtAboutPath,
+  warningFor: pathWarning,
 };
 
 /** A colon-separated list of absolute directories, like PATH. */
@@ -198,7 +198,7 @@ export function list(
       const items = splitList(value);
       return check(items) ?? items;
     },
-    doubt: (value) => (value.includes(';') ? 'names are joined by commas, not by ";"' : undefined),
+    warningFor: (value) => (value.includes(';') ? 'names are joined by commas, not by ";"' : undefined),
   };
 }
 
@@ -303,7 +303,7 @@ export const weights: FlagKind<Readonly<Record<string, number>>> = {
     }
     return Object.fromEntries(entries);
   },
-  doubt: (value) => {
+  warningFor: (value) => {
     const roles = splitList(value).map((pair) => pair.split('=')[0]?.trim());
     const twice = roles.find((role, at) => roles.indexOf(role) < at);
     return twice === undefined ? undefined : `role ${twice} is named twice, and the last weight counts`;
@@ -314,12 +314,12 @@ export const domain: FlagKind<mesos.DomainInfo> = {
   label: 'JSON',
   allowed: 'a fault domain, {"fault_domain": {"region": {"name": "..."}, "zone": {"name": "..."}}}',
   parse: (value) => {
-    const written = parseWrittenJsonText(value);
+    const written = parseHandwrittenJsonText(value);
     if (isRejection(written)) return written;
     return decodeJsonValue(mesos.DomainInfo, written);
   },
   // Unknown fields are ignored, as in Mesos, so a misspelled key silently leaves no domain.
-  doubt: (value) => (value.includes('"fault_domain"') ? undefined : 'it has no "fault_domain", so there is none'),
+  warningFor: (value) => (value.includes('"fault_domain"') ? undefined : 'it has no "fault_domain", so there is none'),
 };
 
 /** A JSON object with string values. */
@@ -327,7 +327,7 @@ export const environmentVariables: FlagKind<Readonly<Record<string, string>>> = 
   label: 'JSON',
   allowed: 'a JSON object of texts, {"NAME": "value"}',
   parse: (value) => {
-    const parsed = parseWrittenJsonText(value);
+    const parsed = parseHandwrittenJsonText(value);
     if (isRejection(parsed)) return parsed;
     if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed))
       return reject('invalid', 'must be a JSON object of texts');
@@ -367,7 +367,7 @@ export const capabilities: FlagKind<readonly CapabilityName[]> = {
 
 function capabilityTexts(value: string): readonly string[] | Rejection {
   if (!value.trimStart().startsWith('{')) return splitList(value);
-  const written = parseWrittenJsonText(value);
+  const written = parseHandwrittenJsonText(value);
   const info = isRejection(written) ? written : decodeJsonValue(mesos.CapabilityInfo, written);
   return isRejection(info) ? info : (info.capabilities ?? reject('invalid', 'it has no "capabilities"'));
 }

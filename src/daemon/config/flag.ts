@@ -15,7 +15,7 @@ export interface FlagKind<T> {
   readonly allowed: string;
   parse(text: string): T | Rejection;
   /** Returns a warning if a valid value is probably a mistake. The value still takes effect. */
-  doubt?(text: string): string | undefined;
+  warningFor?(text: string): string | undefined;
   /** The flag is a switch, written `--x` or `--no-x`. */
   readonly isBoolean?: boolean | undefined;
   /** The value is a path, so `file:///path` is not replaced by the file's contents. */

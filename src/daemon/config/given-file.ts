@@ -3,7 +3,7 @@ import { MesoError, messageOf } from '../../base/error.js';
 import { readTextFileSync } from '../../base/system/read-text.js';
 
 /** Returns the file's text. Throws BAD_INPUT, naming the flag, if it cannot be read. */
-export function readGiven(flag: string, path: string): string {
+export function readFlagFile(flag: string, path: string): string {
   try {
     return readTextFileSync(path);
   } catch (error) {

@@ -4,7 +4,7 @@
  */
 import { MesoError } from '../../base/error.js';
 import { unquoted } from '../../base/text/unquoted.js';
-import { findMesosFlag, isUsualValue, type MesosFlag, type MesosFlagTable } from './mesos-flags.js';
+import { findMesosFlag, isMesosDefaultValue, type MesosFlag, type MesosFlagTable } from './mesos-flags.js';
 import type { FlagSources } from './resolve-flags.js';
 
 /**
@@ -19,8 +19,8 @@ export function checkIgnoredFlags(
   const check = (origin: string, name: string, value: unknown): readonly string[] => {
     const flag = findMesosFlag(table, name);
     if (flag === undefined || value === undefined || value === null) return [];
-    const isUsual = typeof value !== 'object' && isUsualValue(flag, unquoted(String(value)));
-    const fix = isUsual ? undefined : requiredFix(flag, givenNames);
+    const isDefault = typeof value !== 'object' && isMesosDefaultValue(flag, unquoted(String(value)));
+    const fix = isDefault ? undefined : requiredFix(flag, givenNames);
     if (fix === undefined) return [`${origin} has no effect: ${flag.reason}`];
     throw new MesoError('BAD_INPUT', `${origin} is not supported: ${flag.reason}. ${fix}`, {
       details: { flag: name, origin },

@@ -1,13 +1,13 @@
 /** Parsers for image-related flag values. Pure. See docs/protocol.md#flags. */
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { parseDuration } from '../../base/text/duration.js';
-import { type Place, parseWrittenPlace } from '../../net/place.js';
+import { type SocketEndpoint, parseSocketEndpointOrPath } from '../../net/place.js';
 import { parseImageReference } from '../../runtime/provision/reference.js';
-import { parseWrittenJsonText } from '../../wire/json.js';
+import { parseHandwrittenJsonText } from '../../wire/json.js';
 import type { FlagKind } from './flag.js';
 
 /** Garbage collection settings for unused images. */
-export interface ImageCollection {
+export interface ImageGcConfig {
   /** Fraction of the disk to keep free. */
   readonly headroom: number;
   readonly intervalMs: number;
@@ -16,7 +16,7 @@ export interface ImageCollection {
 }
 
 const COLLECTION_FIELDS = ['image_disk_headroom', 'image_disk_watch_interval', 'excluded_images'];
-const LEAST_INTERVAL_MS = 1_000;
+const MIN_INTERVAL_MS = 1_000;
 
 /** The URL of a registry, or a directory. */
 export const registry: FlagKind<string> = {
@@ -32,12 +32,12 @@ export const registry: FlagKind<string> = {
 };
 
 /** The Unix socket or TCP endpoint of a Docker daemon. */
-export const enginePlace: FlagKind<Place> = {
+export const dockerEndpoint: FlagKind<SocketEndpoint> = {
   label: 'PATH',
   allowed: 'a path of this machine, unix:///PATH or tcp://HOST:PORT',
   isPath: true,
   parse: (text) =>
-    parseWrittenPlace(text) ?? reject('invalid', 'must be an absolute path, unix:///PATH or tcp://HOST:PORT'),
+    parseSocketEndpointOrPath(text) ?? reject('invalid', 'must be an absolute path, unix:///PATH or tcp://HOST:PORT'),
 };
 
 export const mirrors: FlagKind<Readonly<Record<string, readonly string[]>>> = {
@@ -58,9 +58,9 @@ export const dockerConfig: FlagKind<string> = {
   label: 'FILE',
   allowed: 'a file like ~/.docker/config.json, which docker login writes',
   isPath: true,
-  show: (text) => (isDocument(text) ? '{...}' : text),
+  show: (text) => (isInlineJson(text) ? '{...}' : text),
   parse: (text) => {
-    if (isDocument(text)) {
+    if (isInlineJson(text)) {
       const given = readObject(text);
       return isRejection(given) ? reject('invalid', 'must be a JSON object') : text;
     }
@@ -69,12 +69,12 @@ export const dockerConfig: FlagKind<string> = {
   },
 };
 
-export function isDocument(text: string): boolean {
+export function isInlineJson(text: string): boolean {
   return text.trimStart().startsWith('{');
 }
 
 /** The image GC JSON of Mesos. The interval may also be a duration string. */
-export const imageCollection: FlagKind<ImageCollection> = {
+export const imageCollection: FlagKind<ImageGcConfig> = {
   label: 'JSON',
   allowed:
     '{"image_disk_headroom": 0.1, "image_disk_watch_interval": "1hrs", "excluded_images": ["debian:12"]}, or a part of it',
@@ -98,11 +98,11 @@ export const imageCollection: FlagKind<ImageCollection> = {
 function readInterval(value: unknown): number | undefined {
   const nanoseconds = typeof value === 'object' && value !== null ? Reflect.get(value, 'nanoseconds') : undefined;
   const ms = typeof value === 'string' ? parseDuration(value) : Number(nanoseconds ?? Number.NaN) / 1e6;
-  return isRejection(ms) || !(ms >= LEAST_INTERVAL_MS) ? undefined : ms;
+  return isRejection(ms) || !(ms >= MIN_INTERVAL_MS) ? undefined : ms;
 }
 
 function readObject(text: string): Readonly<Record<string, unknown>> | Rejection {
-  const parsed = parseWrittenJsonText(text);
+  const parsed = parseHandwrittenJsonText(text);
   if (isRejection(parsed)) return parsed;
   return typeof parsed === 'object' && parsed !== null && !Array.isArray(parsed)
     ? (parsed as Record<string, unknown>)

@@ -6,7 +6,7 @@ import type { HugetlbLimits } from '../../runtime/cgroups/hugetlb.js';
 import type { IoLimits } from '../../runtime/cgroups/io.js';
 import { formatCpuList, parseCpuList } from '../../runtime/fingerprint/cpu-list.js';
 import * as mesos from '../../wire/gen/mesos.js';
-import { decodeJsonValue, parseWrittenJsonText } from '../../wire/json.js';
+import { decodeJsonValue, parseHandwrittenJsonText } from '../../wire/json.js';
 import type { FlagKind } from './flag.js';
 
 export const cpus: FlagKind<string> = {
@@ -33,10 +33,10 @@ export const ioLimits: FlagKind<IoLimits> = {
     const limits: Partial<Record<keyof IoLimits, number>> = {};
     const pairs = pairsOf(text);
     if (isRejection(pairs)) return pairs;
-    for (const [what, most] of pairs) {
+    for (const [what, limit] of pairs) {
       const field = IO_FIELDS[what];
       if (field === undefined) return reject('invalid', `"${what}" is none of ${Object.keys(IO_FIELDS).join(', ')}`);
-      const value = what.endsWith('-ops') ? wholeNumber(most) : parseSize(most);
+      const value = what.endsWith('-ops') ? wholeNumber(limit) : parseSize(limit);
       if (isRejection(value)) return value;
       // The kernel does not accept a limit of zero.
       if (value < 1) return reject('invalid', `${what} must be above 0`);
@@ -55,9 +55,9 @@ export const hugetlbLimits: FlagKind<HugetlbLimits> = {
     const limits = new Map<number, number>();
     const pairs = pairsOf(text);
     if (isRejection(pairs)) return pairs;
-    for (const [page, most] of pairs) {
+    for (const [page, limit] of pairs) {
       // A nonzero limit needs a unit, because a bare number could be meant as a page count.
-      const [pageBytes, bytes] = [parseSize(page), most === '0' ? 0 : parseSize(most)];
+      const [pageBytes, bytes] = [parseSize(page), limit === '0' ? 0 : parseSize(limit)];
       if (isRejection(pageBytes)) return pageBytes;
       if (isRejection(bytes)) return bytes;
       if (pageBytes < 1024) return reject('invalid', `there are no pages of ${page}`);
@@ -73,7 +73,7 @@ export const devices: FlagKind<readonly mesos.DeviceAccess[]> = {
   label: 'JSON',
   allowed: '{"allowed_devices": [{"device": {"path": "/dev/fuse"}, "access": {"read": true, "write": true}}]}',
   parse: (text) => {
-    const written = parseWrittenJsonText(text);
+    const written = parseHandwrittenJsonText(text);
     const list = isRejection(written) ? written : decodeJsonValue(mesos.DeviceWhitelist, written);
     if (isRejection(list)) return list;
     const { allowed_devices: allowed } = list;

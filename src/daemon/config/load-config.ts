@@ -11,17 +11,17 @@ import { readTextFileSync } from '../../base/system/read-text.js';
 import { formatDuration } from '../../base/text/duration.js';
 import { sh } from '../../base/text/shell-word.js';
 import { AUTO_ISOLATION, type IsolatorName, parseIsolation } from '../../runtime/isolators/names.js';
-import { parseWrittenJsonText } from '../../wire/json.js';
+import { parseHandwrittenJsonText } from '../../wire/json.js';
 import type { AgentConfig } from './agent-config.js';
 import { AGENT_FLAGS } from './agent-flags.js';
-import { doubtsAboutEnvironment } from './environment-doubts.js';
+import { environmentWarnings } from './environment-doubts.js';
 import type { FlagTable } from './flag.js';
 import { checkIgnoredFlags, withoutIgnoredFlags } from './ignored-flags.js';
 import type { MasterConfig } from './master-config.js';
 import { MASTER_FLAGS } from './master-flags.js';
 import { MESOS_AGENT_FLAGS, MESOS_MASTER_FLAGS, type MesosFlagTable } from './mesos-flags.js';
 import { type FlagInput, resolveFlags } from './resolve-flags.js';
-import { withOlderTlsNames } from './tls-flags.js';
+import { withLegacyTlsVariables } from './tls-flags.js';
 
 export interface ConfigSources {
   /** By flag name in kebab case. */
@@ -104,7 +104,7 @@ export function loadAgentConfig(sources: ConfigSources): LoadedConfig<AgentConfi
       suggestions: [sh`mesoctl agent join ${hostname()}:5050`],
     });
   checkCapabilities(values);
-  checkLending(values);
+  checkOversubscription(values);
   if (values.checksAgentPortsOnly && values.isolatedPorts !== undefined)
     throw new MesoError(
       'BAD_INPUT',
@@ -112,14 +112,14 @@ export function loadAgentConfig(sources: ConfigSources): LoadedConfig<AgentConfi
     );
   return {
     config: { ...values, masters, hasOwnIp: origins.has('ip'), workDir: resolve(values.workDir), flags: texts },
-    warnings: [...doubts, ...idleFlags(values)],
+    warnings: [...doubts, ...ineffectiveFlagWarnings(values)],
   };
 }
 
 type AgentValues = Pick<AgentConfig, 'isolation' | (typeof FLAGS_OF_ISOLATORS)[number][0]>;
 
-function checkCapabilities({ boundingCapabilities: most, effectiveCapabilities: usual = [] }: AgentValues): void {
-  const excess = usual.filter((name) => most?.includes(name) === false);
+function checkCapabilities({ boundingCapabilities: bounding, effectiveCapabilities: effective = [] }: AgentValues): void {
+  const excess = effective.filter((name) => bounding?.includes(name) === false);
   if (excess.length > 0)
     throw new MesoError('BAD_INPUT', `--effective-capabilities has ${excess.join()}, and --bounding-capabilities not`);
 }
@@ -133,7 +133,7 @@ export function cpusOfTasks({
 }
 
 /** Warns about isolation flags that have no effect because their isolator is not enabled. */
-function idleFlags(values: AgentValues): readonly string[] {
+function ineffectiveFlagWarnings(values: AgentValues): readonly string[] {
   const { isolation = [AUTO_ISOLATION] } = values;
   const isolators = parseIsolation(isolation);
   return FLAGS_OF_ISOLATORS.flatMap(([flag, ...needed]) => {
@@ -143,7 +143,7 @@ function idleFlags(values: AgentValues): readonly string[] {
   });
 }
 
-function checkLending(config: Omit<AgentConfig, 'masters' | 'flags'>): void {
+function checkOversubscription(config: Omit<AgentConfig, 'masters' | 'flags'>): void {
   if (config.resourceEstimator === 'fixed' && config.oversubscribedResources === undefined)
     throw new MesoError('BAD_INPUT', '--resource-estimator=fixed needs to know what to lend', {
       suggestions: ["--oversubscribed-resources='cpus:4;mem:8192'"],
@@ -161,12 +161,12 @@ function resolveSources<Table extends FlagTable>(
   mesosFlags: MesosFlagTable,
   { flags, env, configFile }: ConfigSources,
 ) {
-  const oddities: string[] = [];
-  const file = configFile === undefined ? undefined : readConfigFile(configFile, oddities);
+  const fileWarnings: string[] = [];
+  const file = configFile === undefined ? undefined : readConfigFile(configFile, fileWarnings);
   const isRoot = process.geteuid?.() === 0;
   const resolved = resolveFlags(table, {
     flags,
-    env: withOlderTlsNames(env),
+    env: withLegacyTlsVariables(env),
     file: withoutIgnoredFlags(mesosFlags, file),
     isRoot,
     readText: readTextFileSync,
@@ -175,15 +175,15 @@ function resolveSources<Table extends FlagTable>(
   const ignored = checkIgnoredFlags(mesosFlags, { flags, env, file }, new Set(givenNames));
   return {
     ...resolved,
-    doubts: [...oddities, ...ignored, ...doubtsAboutEnvironment(env, table, other), ...resolved.doubts],
+    doubts: [...fileWarnings, ...ignored, ...environmentWarnings(env, table, other), ...resolved.doubts],
   };
 }
 
-/** Parses the configuration file and appends warnings to `oddities`. */
-function readConfigFile(path: string, oddities: string[]): Readonly<Record<string, unknown>> {
+/** Parses the configuration file and appends warnings to `fileWarnings`. */
+function readConfigFile(path: string, fileWarnings: string[]): Readonly<Record<string, unknown>> {
   const onTwice = (key: string, line: number) =>
-    oddities.push(`${path} line ${line}: "${key}" is there twice, and the last counts`);
-  const parsed = parseWrittenJsonText(readText(path), onTwice);
+    fileWarnings.push(`${path} line ${line}: "${key}" is there twice, and the last counts`);
+  const parsed = parseHandwrittenJsonText(readText(path), onTwice);
   if (isRejection(parsed)) throw new MesoError('BAD_INPUT', `the configuration file ${path}: ${parsed.message}`);
   if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed))
     throw new MesoError('BAD_INPUT', `the configuration file ${path} must be a JSON object of flags`);

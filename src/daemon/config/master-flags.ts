@@ -1,7 +1,7 @@
 /** The flags of `mesoctl master start`, one row each: names, defaults and limits as in Mesos (docs/protocol.md#flags). */
 import { hostname } from 'node:os';
 import { isRejection, type Rejection } from '../../base/rejection.js';
-import { misspeltResource } from '../../offers/resources/amount-text.js';
+import { validateResourceSpelling } from '../../offers/resources/amount-text.js';
 import { Resources } from '../../offers/resources/resources.js';
 import type { NamedAddress } from '../../raft/node/settings.js';
 import { AUTHENTICATION_FLAGS } from './authentication-flags.js';
@@ -246,7 +246,7 @@ export const MASTER_FLAGS = {
     {
       name: 'fair-sharing-excluded-resource-names',
       summary: 'resources to exclude from fair sharing',
-      kind: kinds.list('NAME,...', (names) => names.map(misspeltResource).find(isRejection)),
+      kind: kinds.list('NAME,...', (names) => names.map(validateResourceSpelling).find(isRejection)),
       group: 'cluster',
     },
     '',

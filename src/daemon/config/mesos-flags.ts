@@ -47,7 +47,7 @@ const SUBSYSTEMS = "limit the agent's own resources in its systemd unit";
  * The defaults in Mesos of flags that exist here with a default that depends on how the cluster is secured. `migrate check` omits these
  * values, because passing them on would switch authentication off.
  */
-export const USUAL_IN_MESOS: Readonly<Record<string, string>> = {
+export const MESOS_AUTH_DEFAULTS: Readonly<Record<string, string>> = {
   authenticate: 'false',
   authenticate_agents: 'false',
   authenticate_frameworks: 'false',
@@ -210,7 +210,7 @@ export function isBooleanFlag({ usual }: MesosFlag): boolean {
 }
 
 /** An empty value is usual, too. Durations and booleans are compared by their meaning. */
-export function isUsualValue(flag: MesosFlag, text: string): boolean {
+export function isMesosDefaultValue(flag: MesosFlag, text: string): boolean {
   const value = isBooleanFlag(flag) ? text.replace(/^0$/, 'false').replace(/^1$/, 'true') : text;
   const duration = parseDuration(value);
   return (

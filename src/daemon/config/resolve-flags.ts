@@ -41,14 +41,14 @@ export interface ResolvedFlags<Table extends FlagTable> {
   readonly doubts: readonly string[];
 }
 
-interface Found {
+interface SourcedText {
   readonly text: string;
   readonly origin: string;
 }
 
 export function resolveFlags<Table extends FlagTable>(table: Table, sources: FlagSources): ResolvedFlags<Table> {
   refuseUnknownKeys(table, sources.file ?? {});
-  const doubts = [...findTwins(table, sources.file ?? {})];
+  const doubts = [...duplicateKeyWarnings(table, sources.file ?? {})];
   const values: Record<string, unknown> = {};
   const texts: Record<string, string> = {};
   const origins = new Map<string, string>();
@@ -62,15 +62,15 @@ export function resolveFlags<Table extends FlagTable>(table: Table, sources: Fla
     const source = { text, origin: found?.origin ?? `--${row.spec.name}` };
     const written = readFlag(row, source, sources);
     values[key] = parseFlag(row, source, written);
-    const doubt = row.spec.kind.doubt?.(written);
-    if (doubt !== undefined) doubts.push(`${source.origin} is "${text}": ${doubt}`);
-    texts[mesosNameOf(row.spec.name)] = shownText(row, text);
+    const warning = row.spec.kind.warningFor?.(written);
+    if (warning !== undefined) doubts.push(`${source.origin} is "${text}": ${warning}`);
+    texts[mesosNameOf(row.spec.name)] = redactedText(row, text);
   }
   // Each key of the table was parsed by its own kind, or is absent, which its type allows.
   return { values: values as FlagValues<Table>, texts, origins, doubts };
 }
 
-function findText({ spec }: Flag<unknown>, { flags, env, file }: FlagSources): Found | undefined {
+function findText({ spec }: Flag<unknown>, { flags, env, file }: FlagSources): SourcedText | undefined {
   const given = flags[spec.name];
   if (given !== undefined) return { text: unquoted(String(given)), origin: `--${spec.name}` };
   for (const name of environmentNamesOf(spec)) {
@@ -100,12 +100,12 @@ function textOfFileValue(value: unknown): string {
   return typeof value === 'object' ? JSON.stringify(value, plain) : String(value);
 }
 
-function shownText({ spec }: Flag<unknown>, text: string): string {
+function redactedText({ spec }: Flag<unknown>, text: string): string {
   return spec.kind.show?.(text) ?? text;
 }
 
 /** Returns the text to parse, reading it from a file if the value refers to one. */
-function readFlag({ spec }: Flag<unknown>, found: Found, sources: FlagSources): string {
+function readFlag({ spec }: Flag<unknown>, found: SourcedText, sources: FlagSources): string {
   const isFile =
     spec.kind.isPath !== true &&
     (found.text.startsWith('file://') || (spec.kind.takesPath === true && found.text.startsWith('/')));
@@ -114,7 +114,7 @@ function readFlag({ spec }: Flag<unknown>, found: Found, sources: FlagSources): 
   if (text.includes('\uFFFD'))
     throw badFlag(
       spec.name,
-      { ...found, text: shownText({ spec }, found.text) },
+      { ...found, text: redactedText({ spec }, found.text) },
       'some of its letters are not UTF-8',
       spec.kind.allowed,
     );
@@ -122,13 +122,13 @@ function readFlag({ spec }: Flag<unknown>, found: Found, sources: FlagSources): 
   return spec.kind.isPath === true ? text : text.trim();
 }
 
-function parseFlag({ spec }: Flag<unknown>, found: Found, written: string): unknown {
+function parseFlag({ spec }: Flag<unknown>, found: SourcedText, written: string): unknown {
   const value = spec.kind.parse(written);
   if (!isRejection(value)) return value;
-  throw badFlag(spec.name, { ...found, text: shownText({ spec }, found.text) }, value.message, spec.kind.allowed);
+  throw badFlag(spec.name, { ...found, text: redactedText({ spec }, found.text) }, value.message, spec.kind.allowed);
 }
 
-function readValue(name: string, found: Found, sources: FlagSources): string {
+function readValue(name: string, found: SourcedText, sources: FlagSources): string {
   try {
     return unquoted(withoutFileComments(sources.readText(found.text.replace(/^file:\/\//, ''))).trim());
   } catch (error) {
@@ -136,7 +136,7 @@ function readValue(name: string, found: Found, sources: FlagSources): string {
   }
 }
 
-function badFlag(name: string, { text, origin }: Found, problem: string, allowed: string): MesoError {
+function badFlag(name: string, { text, origin }: SourcedText, problem: string, allowed: string): MesoError {
   const shown = text.length > 100 ? `${text.slice(0, 100)}...` : text;
   return new MesoError('BAD_INPUT', `${origin} is "${shown}": ${problem}`, {
     details: { flag: name, value: text, origin, allowed },
@@ -156,7 +156,7 @@ function refuseUnknownKeys(table: FlagTable, file: Readonly<Record<string, unkno
 }
 
 /** Warns about flags that the configuration file sets under two names. */
-function findTwins(table: FlagTable, file: Readonly<Record<string, unknown>>): readonly string[] {
+function duplicateKeyWarnings(table: FlagTable, file: Readonly<Record<string, unknown>>): readonly string[] {
   return Object.values(table).flatMap(({ spec }) => {
     const [first, ...others] = keysOf(spec, file).map((key) => `"${key}"`);
     if (others.length === 0) return [];

@@ -1,11 +1,11 @@
 /** Parsers for authorization flag values. Pure. See docs/security.md#acls. */
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { type Acls, parseAcls } from '../../security/rules/acls.js';
-import { parseWrittenJsonText } from '../../wire/json.js';
+import { parseHandwrittenJsonText } from '../../wire/json.js';
 import type { FlagKind } from './flag.js';
 
 /** Maximum length of the ACL document, because each request may be checked against every rule. */
-const MAX_LETTERS = 2 ** 20;
+const MAX_ACL_CHARS = 2 ** 20;
 
 export const acls: FlagKind<Acls> = {
   label: 'JSON|FILE',
@@ -13,16 +13,16 @@ export const acls: FlagKind<Acls> = {
     'rules as in Mesos, {"permissive": false, "run_tasks": [{"principals": ..., "users": ...}]}, or a file of them',
   takesPath: true,
   parse: (text) => {
-    if (text.length > MAX_LETTERS) return reject('invalid', 'must not be longer than 1 MB');
-    const written = parseWrittenJsonText(text);
+    if (text.length > MAX_ACL_CHARS) return reject('invalid', 'must not be longer than 1 MB');
+    const written = parseHandwrittenJsonText(text);
     return isRejection(written) ? written : parseAcls(written);
   },
-  doubt: (text) => {
-    let doubt: string | undefined;
-    parseWrittenJsonText(text, (key, line) => {
-      doubt ??= `"${key}" in line ${line} is there twice, and the last counts`;
+  warningFor: (text) => {
+    let warning: string | undefined;
+    parseHandwrittenJsonText(text, (key, line) => {
+      warning ??= `"${key}" in line ${line} is there twice, and the last counts`;
     });
-    return doubt;
+    return warning;
   },
 };
 

@@ -3,7 +3,7 @@ import { isRejection, type Rejection } from '../../base/rejection.js';
 import type { LogLevel } from '../../base/system/logger.js';
 import { validateRole } from '../../wire/validation/roles.js';
 import { SECURITY_MODES, type SecurityMode } from '../security/security-mode.js';
-import { doubtAboutHostname } from './doubts.js';
+import { hostnameWarning } from './doubts.js';
 import { type FlagKind, flag, optionalFlag } from './flag.js';
 import * as kinds from './flag-kinds.js';
 import { TLS_FLAGS } from './tls-flags.js';
@@ -83,7 +83,7 @@ export function sharedFlags(daemon: 'master' | 'agent', defaultPort: number) {
     hostname: optionalFlag<string>({
       name: 'hostname',
       summary: `hostname that this ${daemon} advertises (default: its address)`,
-      kind: { ...kinds.text, doubt: doubtAboutHostname },
+      kind: { ...kinds.text, warningFor: hostnameWarning },
       group: 'network',
     }),
     allowedHosts: optionalFlag<readonly string[]>({

@@ -82,7 +82,7 @@ export interface TlsConfig {
  * Maps the legacy SSL_X variables to LIBPROCESS_SSL_X, but only if SSL_ENABLED is set. Many machines set OpenSSL's
  * unrelated SSL_CERT_FILE, which names a CA bundle.
  */
-export function withOlderTlsNames(env: Readonly<Record<string, string | undefined>>) {
+export function withLegacyTlsVariables(env: Readonly<Record<string, string | undefined>>) {
   if (env.SSL_ENABLED === undefined) return env;
   const older = Object.entries(env).filter(([name]) => name.startsWith('SSL_'));
   return { ...Object.fromEntries(older.map(([name, value]) => [`LIBPROCESS_${name}`, value])), ...env };

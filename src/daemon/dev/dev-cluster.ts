@@ -21,7 +21,7 @@ import type { FlagInput } from '../config/resolve-flags.js';
 import { Lifecycle } from '../lifecycle/lifecycle.js';
 import { DevAgent, DevMaster } from './dev-daemons.js';
 import { DevFaults } from './dev-faults.js';
-import { endServices } from './dev-services.js';
+import { stopDevServices } from './dev-services.js';
 import { shareOfMachine } from './divide-machine.js';
 
 export interface DevClusterOptions {
@@ -57,9 +57,9 @@ export interface DevCluster {
 }
 
 /** Short, because a user who stops a dev cluster has already stopped the tasks gracefully or does not want to wait. */
-const GRACE_AT_THE_END = '500ms';
+const SHUTDOWN_GRACE_PERIOD = '500ms';
 /** Short ping timeouts that still tolerate a healthy agent on a busy machine. */
-const IMPATIENCE = { 'agent-ping-timeout': '1secs', 'max-agent-ping-timeouts': '5' };
+const FAST_PING_FLAGS = { 'agent-ping-timeout': '1secs', 'max-agent-ping-timeouts': '5' };
 const REGISTRATION_DEADLINE_MS = 15_000;
 const UNREGISTER_DEADLINE_MS = 20_000;
 const REMOVE_DEADLINE_MS = 10_000;
@@ -113,9 +113,9 @@ async function startParts(
   if (process.geteuid?.() === 0) await chmod(directory, 0o711);
   const cgroupsRoot = `mesoctl-dev-${process.pid}`;
   lifecycle.defer('cgroups', () => removeCgroup(cgroupsRoot));
-  const patience = isImpatient === true ? IMPATIENCE : {};
+  const pingFlags = isImpatient === true ? FAST_PING_FLAGS : {};
   const { config } = loadMasterConfig(
-    sourcesOf({ port, services, 'dns-port': dnsPort, 'work-dir': join(directory, 'master'), ...patience }),
+    sourcesOf({ port, services, 'dns-port': dnsPort, 'work-dir': join(directory, 'master'), ...pingFlags }),
   );
   const master = await DevMaster.start(config, logger);
   lifecycle.defer('master', () => master.stop());
@@ -135,14 +135,14 @@ async function startParts(
       'docker-registry': dockerRegistry,
       'docker-socket': dockerSocket,
       resources: shareOfMachine(capacity, index, count),
-      'executor-shutdown-grace-period': GRACE_AT_THE_END,
+      'executor-shutdown-grace-period': SHUTDOWN_GRACE_PERIOD,
     };
     const name = `agent-${index + 1}`;
     const agent = await DevAgent.start(name, loadAgentConfig(sourcesOf(flags)).config, logger);
-    lifecycle.defer(name, () => agent.endForGood(), UNREGISTER_DEADLINE_MS);
+    lifecycle.defer(name, () => agent.shutDownPermanently(), UNREGISTER_DEADLINE_MS);
     agents.push(agent);
   }
-  lifecycle.defer('services', () => endServices(master));
+  lifecycle.defer('services', () => stopDevServices(master));
   await Promise.all(agents.map(({ current }) => registered(current)));
   return {
     master: { ip, port: masterPort },

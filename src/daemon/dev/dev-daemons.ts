@@ -1,7 +1,7 @@
 /** Wrappers that stop a dev cluster's master and agents and restart them from their persisted state. */
 import type { Logger } from '../../base/system/logger.js';
 import type { Endpoint } from '../../net/address.js';
-import { InTurn } from '../../runtime/in-turn.js';
+import { SerialQueue } from '../../runtime/in-turn.js';
 import { removeRuntimeDir } from '../../runtime/runtime-dir.js';
 import type { AgentHandle } from '../agent/agent-handle.js';
 import { startAgent } from '../agent/main.js';
@@ -11,7 +11,7 @@ import { type MasterHandle, startMaster } from '../master/main.js';
 
 export class DevMaster {
   /** Serializes starts and stops, so that a stop waits for a start in progress. */
-  readonly #turns = new InTurn();
+  readonly #queue = new SerialQueue();
 
   private constructor(
     private readonly config: MasterConfig,
@@ -29,7 +29,7 @@ export class DevMaster {
 
   /** Restarts the master at the same address. */
   replace(): Promise<void> {
-    return this.#turns.run(async () => {
+    return this.#queue.run(async () => {
       const { port } = this.address;
       await this.handle.stop();
       this.handle = await startMaster({ ...this.config, port }, this.logger);
@@ -42,17 +42,17 @@ export class DevMaster {
   }
 
   stopServices(): Promise<void> {
-    return this.#turns.run(async () => this.handle.services?.stop());
+    return this.#queue.run(async () => this.handle.services?.stop());
   }
 
   stop(): Promise<void> {
-    return this.#turns.run(() => this.handle.stop());
+    return this.#queue.run(() => this.handle.stop());
   }
 }
 
 export class DevAgent {
-  readonly #turns = new InTurn();
-  #isAway = false;
+  readonly #queue = new SerialQueue();
+  #isStopped = false;
 
   private constructor(
     readonly name: string,
@@ -74,18 +74,18 @@ export class DevAgent {
   }
 
   get isAway(): boolean {
-    return this.#isAway;
+    return this.#isStopped;
   }
 
   /** Stops the agent and leaves its tasks running. */
   leave(): Promise<void> {
-    this.#isAway = true;
-    return this.#turns.run(() => this.handle.stop());
+    this.#isStopped = true;
+    return this.#queue.run(() => this.handle.stop());
   }
 
   /** Restarts the agent. Resolves when it has reregistered. */
   async comeBack(): Promise<void> {
-    await this.#turns.run(() => this.#startAgain());
+    await this.#queue.run(() => this.#startAgain());
     await this.handle.registered;
   }
 
@@ -93,8 +93,8 @@ export class DevAgent {
    * Shuts the agent down permanently and removes its runtime directory. A stopped agent is restarted first, so that it
    * can kill its tasks.
    */
-  endForGood(): Promise<void> {
-    return this.#turns.run(async () => {
+  shutDownPermanently(): Promise<void> {
+    return this.#queue.run(async () => {
       await this.#startAgain();
       await this.handle.unregister();
       removeRuntimeDir(this.config.workDir);
@@ -102,8 +102,8 @@ export class DevAgent {
   }
 
   async #startAgain(): Promise<void> {
-    if (!this.#isAway) return;
+    if (!this.#isStopped) return;
     this.handle = await startAgent(this.config, this.logger);
-    this.#isAway = false;
+    this.#isStopped = false;
   }
 }

@@ -37,7 +37,7 @@ export class DevFaults {
 
   /** Rescinds all offers by deactivating and reactivating the agents. Tasks are unaffected. */
   async rescindOffers(): Promise<void> {
-    await this.#ask(async (client) => {
+    await this.#withClient(async (client) => {
       const ids = this.agents.filter(({ isAway }) => !isAway).map(({ id }) => ({ value: id }));
       for (const agent_id of ids) await client.call({ type: 'DEACTIVATE_AGENT', deactivate_agent: { agent_id } });
       for (const agent_id of ids) await client.call({ type: 'REACTIVATE_AGENT', reactivate_agent: { agent_id } });
@@ -50,15 +50,15 @@ export class DevFaults {
   }
 
   async #countTasks(): Promise<ReadonlyMap<string, number>> {
-    const { tasks = [] } = await this.#ask((client) => client.getTasks());
+    const { tasks = [] } = await this.#withClient((client) => client.getTasks());
     const counts = new Map<string, number>();
     for (const { agent_id, state } of tasks)
       if (!isTerminal(state)) counts.set(agent_id.value, (counts.get(agent_id.value) ?? 0) + 1);
     return counts;
   }
 
-  async #ask<T>(question: (client: OperatorClient) => Promise<T>): Promise<T> {
+  async #withClient<T>(request: (client: OperatorClient) => Promise<T>): Promise<T> {
     const client = new OperatorClient({ masters: this.#address });
-    return question(client).finally(() => client.close());
+    return request(client).finally(() => client.close());
   }
 }

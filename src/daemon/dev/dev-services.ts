@@ -3,7 +3,7 @@ import { OperatorClient } from '../../client/operator-client.js';
 import { hostAndPort } from '../../net/address.js';
 import type { DevMaster } from './dev-daemons.js';
 
-export async function endServices(master: DevMaster): Promise<void> {
+export async function stopDevServices(master: DevMaster): Promise<void> {
   if (master.servicesUrl === undefined) return;
   await master.stopServices();
   const { ip, port } = master.address;

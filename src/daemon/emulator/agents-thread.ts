@@ -11,7 +11,7 @@ import { type PlainError, restoreError } from '../../base/plain-error.js';
 import type { Random } from '../../base/random.js';
 import type { LogLevel } from '../../base/system/logger.js';
 import { openWorker } from '../../base/system/worker.js';
-import type { EmulatedAgents, EmulatedAgentsOptions, Registered } from './emulated-agents.js';
+import type { EmulatedAgents, EmulatedAgentsOptions, AgentCountsByMaster } from './emulated-agents.js';
 
 export interface AgentsThreadOptions
   extends Pick<EmulatedAgentsOptions, 'count' | 'masters' | 'perConnection' | 'reportsStarting' | 'resources'> {
@@ -30,26 +30,26 @@ export interface AgentsWorkerData extends Omit<AgentsThreadOptions, 'onFailed' |
   readonly threadId: Int32Array;
 }
 
-export type AgentsQuestion = 'heldTasks' | 'ids';
+export type AgentsWorkerQuery = 'heldTasks' | 'ids';
 
-export type AgentsNews =
-  | { readonly kind: 'registered'; readonly registered: Registered }
+export type AgentsWorkerEvent =
+  | { readonly kind: 'registered'; readonly registered: AgentCountsByMaster }
   | { readonly kind: 'failed'; readonly error: PlainError };
 
-const PATIENCE_MS = 120_000;
+const WORKER_TIMEOUT_MS = 120_000;
 /** Interval at which a blocked query checks that the worker is still alive. */
-const LOOK_MS = 100;
+const LIVENESS_POLL_MS = 100;
 
 export class AgentsThread {
   /** Registration counts as last reported by the worker. */
-  registered: Registered = new Map();
+  registered: AgentCountsByMaster = new Map();
   readonly #worker: Worker;
-  readonly #ended: Promise<unknown>;
+  readonly #exited: Promise<unknown>;
   readonly #answers = new MessageChannel();
   readonly #isAnswered = sharedNumber();
   readonly #threadId = sharedNumber();
   #failure: MesoError | undefined;
-  #owesAnswer = false;
+  #hasPendingQuery = false;
 
   constructor({ masters, onFailed, random, ...others }: AgentsThreadOptions) {
     const { addresses, credentials } = masters;
@@ -62,10 +62,10 @@ export class AgentsThread {
       threadId: this.#threadId,
     };
     this.#worker = openWorker(import.meta.url, 'agents-worker', { workerData, transferList: [workerData.answers] });
-    this.#ended = new Promise((resolve) => this.#worker.once('exit', resolve));
-    this.#worker.on('message', (news: AgentsNews) => {
-      if (news.kind === 'registered') this.registered = news.registered;
-      else onFailed(restoreError(news.error));
+    this.#exited = new Promise((resolve) => this.#worker.once('exit', resolve));
+    this.#worker.on('message', (event: AgentsWorkerEvent) => {
+      if (event.kind === 'registered') this.registered = event.registered;
+      else onFailed(restoreError(event.error));
     });
     this.#worker.on('error', (cause: NodeJS.ErrnoException) => {
       const suggestions = cause.code === 'ERR_WORKER_OUT_OF_MEMORY' ? ['NODE_OPTIONS=--max-old-space-size=8192'] : [];
@@ -80,17 +80,17 @@ export class AgentsThread {
    * the result. Throws TIMEOUT, or INTERNAL if the worker has exited. Node reports the cause only later, so `close`
    * throws it.
    */
-  ask<Question extends AgentsQuestion>(question: Question): ReturnType<EmulatedAgents[Question]> {
+  ask<Query extends AgentsWorkerQuery>(query: Query): ReturnType<EmulatedAgents[Query]> {
     Atomics.store(this.#isAnswered, 0, 0);
-    this.#worker.postMessage(question);
-    this.#owesAnswer = true;
+    this.#worker.postMessage(query);
+    this.#hasPendingQuery = true;
     // A wake-up can be spurious: the previous response may have been consumed before its `Atomics.notify` call.
-    for (let waitedMs = 0; Atomics.wait(this.#isAnswered, 0, 0, LOOK_MS) !== 'not-equal'; waitedMs += LOOK_MS) {
-      if (this.#hasEnded) throw new MesoError('INTERNAL', 'the thread of the emulated agents has ended');
-      if (waitedMs >= PATIENCE_MS)
+    for (let waitedMs = 0; Atomics.wait(this.#isAnswered, 0, 0, LIVENESS_POLL_MS) !== 'not-equal'; waitedMs += LIVENESS_POLL_MS) {
+      if (this.#hasExited) throw new MesoError('INTERNAL', 'the thread of the emulated agents has ended');
+      if (waitedMs >= WORKER_TIMEOUT_MS)
         throw new MesoError('TIMEOUT', 'the emulated agents have not answered within two minutes');
     }
-    this.#owesAnswer = false;
+    this.#hasPendingQuery = false;
     return present(receiveMessageOnPort(this.#answers.port1), 'an answer is sent before it is announced').message;
   }
 
@@ -100,16 +100,16 @@ export class AgentsThread {
    */
   async close({ leaves }: { readonly leaves: boolean }): Promise<void> {
     if (leaves) this.#worker.postMessage('leave');
-    if (leaves || this.#hasEnded) await Promise.race([this.#ended, sleep(PATIENCE_MS, undefined, { ref: false })]);
+    if (leaves || this.#hasExited) await Promise.race([this.#exited, sleep(WORKER_TIMEOUT_MS, undefined, { ref: false })]);
     await this.#worker.terminate();
-    if (this.#owesAnswer && this.#failure !== undefined) throw this.#failure;
+    if (this.#hasPendingQuery && this.#failure !== undefined) throw this.#failure;
   }
 
   /**
    * Whether the worker has exited, according to /proc. A thread that is out of memory cannot report it, and a blocked
    * thread receives no events.
    */
-  get #hasEnded(): boolean {
+  get #hasExited(): boolean {
     const id = Atomics.load(this.#threadId, 0);
     return id !== 0 && !existsSync(`/proc/self/task/${id}`);
   }

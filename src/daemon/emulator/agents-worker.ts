@@ -7,13 +7,13 @@ import { flattenError } from '../../base/plain-error.js';
 import { seededRandom } from '../../base/random.js';
 import { systemClock } from '../../base/system/clock.js';
 import { createLogger } from '../../base/system/logger.js';
-import type { AgentsNews, AgentsQuestion, AgentsWorkerData } from './agents-thread.js';
+import type { AgentsWorkerEvent, AgentsWorkerQuery, AgentsWorkerData } from './agents-thread.js';
 import { EmulatedAgents } from './emulated-agents.js';
 
 const port = present(parentPort, 'this is a worker thread');
 const { answers, isAnswered, logLevel, seed, threadId, ...start } = workerData as AgentsWorkerData;
 Atomics.store(threadId, 0, Number(basename(readlinkSync('/proc/thread-self'))));
-const tell = (news: AgentsNews) => port.postMessage(news);
+const postEvent = (event: AgentsWorkerEvent) => port.postMessage(event);
 let isCountDue = false;
 
 const agents: EmulatedAgents = new EmulatedAgents({
@@ -26,19 +26,19 @@ const agents: EmulatedAgents = new EmulatedAgents({
     isCountDue = true;
     setImmediate(() => {
       isCountDue = false;
-      tell({ kind: 'registered', registered: agents.registered });
+      postEvent({ kind: 'registered', registered: agents.registered });
     });
   },
-  onFailed: (error) => tell({ kind: 'failed', error: flattenError(error) }),
+  onFailed: (error) => postEvent({ kind: 'failed', error: flattenError(error) }),
 });
 
-port.on('message', (question: AgentsQuestion | 'leave') => {
-  if (question === 'leave') {
+port.on('message', (query: AgentsWorkerQuery | 'leave') => {
+  if (query === 'leave') {
     // In a worker, `process.exit` terminates only the thread.
     void agents.close({ leaves: true }).then(() => process.exit());
     return;
   }
-  answers.postMessage(agents[question]());
+  answers.postMessage(agents[query]());
   Atomics.store(isAnswered, 0, 1);
   Atomics.notify(isAnswered, 0);
 });

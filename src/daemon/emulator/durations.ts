@@ -6,12 +6,12 @@ const SHORTEST_MS = 0.01;
 export type Quantiles = Readonly<Record<'p50Ms' | 'p99Ms' | 'longestMs', number | undefined>>;
 
 /** Operations that were unfinished at the end of the run and are therefore missing from the quantiles. */
-export interface Outstanding {
+export interface UnfinishedDurations {
   readonly count: number;
   readonly longestMs: number | undefined;
 }
 
-export class Durations {
+export class DurationHistogram {
   readonly #counts: number[] = [];
   #count = 0;
   #longestMs = 0;
@@ -21,13 +21,13 @@ export class Durations {
   }
 
   add(ms: number): void {
-    const place = Math.max(0, Math.ceil(Math.log(ms / SHORTEST_MS) / Math.log(GROWTH)));
-    this.#counts[place] = (this.#counts[place] ?? 0) + 1;
+    const bucket = Math.max(0, Math.ceil(Math.log(ms / SHORTEST_MS) / Math.log(GROWTH)));
+    this.#counts[bucket] = (this.#counts[bucket] ?? 0) + 1;
     this.#count += 1;
     this.#longestMs = Math.max(this.#longestMs, ms);
   }
 
-  outstanding(): Outstanding {
+  outstanding(): UnfinishedDurations {
     return { count: this.#count, longestMs: this.quantile(1) };
   }
 
@@ -38,9 +38,9 @@ export class Durations {
   /** Returns the quantile `part` (0 to 1) in ms, or undefined if there are no samples. */
   quantile(part: number): number | undefined {
     let missing = Math.max(1, Math.ceil(part * this.#count));
-    for (const [place, count = 0] of this.#counts.entries()) {
+    for (const [bucket, count = 0] of this.#counts.entries()) {
       missing -= count;
-      if (missing <= 0) return Math.min(SHORTEST_MS * GROWTH ** place, this.#longestMs);
+      if (missing <= 0) return Math.min(SHORTEST_MS * GROWTH ** bucket, this.#longestMs);
     }
     return undefined;
   }

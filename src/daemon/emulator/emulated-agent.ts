@@ -16,7 +16,7 @@ import { readProductVersion } from '../http/version.js';
 import type { AgentFrameBody } from '../link/link-protocol.js';
 
 /** State and settings shared by all emulated agents. */
-export interface AgentWorld {
+export interface EmulatedAgentContext {
   readonly resources: mesos.Resource[];
   /** Whether to send TASK_STARTING before TASK_RUNNING, as command tasks do. */
   readonly reportsStarting: boolean;
@@ -36,16 +36,16 @@ export interface AgentWorld {
   nowMs(): number;
   unixSeconds(): number;
   /** Returns the task's name, labels and resources, reusing the object of an identical task if possible. */
-  shapeOf(task: mesos.TaskInfo): TaskShape;
+  shapeOf(task: mesos.TaskInfo): SharedTaskFields;
 }
 
-export type TaskShape = Pick<mesos.TaskInfo, 'labels' | 'name' | 'resources'>;
+export type SharedTaskFields = Pick<mesos.TaskInfo, 'labels' | 'name' | 'resources'>;
 
 export interface EmulatedTask {
   readonly agent: EmulatedAgent;
   readonly framework: mesos.FrameworkInfo;
   readonly id: string;
-  readonly shape: TaskShape;
+  readonly shape: SharedTaskFields;
   /** Per-agent sequence number, used for the fake container id and pid. */
   readonly serial: number;
   state: mesos.TaskState;
@@ -64,7 +64,7 @@ const SLEEP = /^sleep (\d+(?:\.\d+)?)$/;
 export class EmulatedAgent {
   /** MasterInfo.id of the master that this agent is registered with, if any. */
   masterId: string | undefined;
-  readonly #world: AgentWorld;
+  readonly #context: EmulatedAgentContext;
   readonly #number: number;
   readonly #send: (frame: AgentFrameBody) => void;
   /** Tasks keyed by `keyOf`. */
@@ -74,8 +74,8 @@ export class EmulatedAgent {
   /** The active drain. Cleared on re-registration, after which the master resends it if it still applies. */
   #drain: mesos.DrainConfig | undefined;
 
-  constructor(world: AgentWorld, number: number, send: (frame: AgentFrameBody) => void) {
-    this.#world = world;
+  constructor(context: EmulatedAgentContext, number: number, send: (frame: AgentFrameBody) => void) {
+    this.#context = context;
     this.#number = number;
     this.#send = send;
   }
@@ -93,9 +93,9 @@ export class EmulatedAgent {
     const register = {
       agent_info: {
         id: this.#id,
-        hostname: this.#world.hostname ?? `emulated-${number}.invalid`,
+        hostname: this.#context.hostname ?? `emulated-${number}.invalid`,
         port: 5051,
-        resources: this.#world.resources,
+        resources: this.#context.resources,
       },
       version: MESOS_VERSION,
       mesoctl_version: PRODUCT_VERSION,
@@ -128,8 +128,8 @@ export class EmulatedAgent {
     else if (frame.registered !== undefined) this.#onRegistered(frame.registered);
     else if (frame.kill_task !== undefined) this.#kill(frame.kill_task);
     else if (frame.reconcile_tasks !== undefined) this.#reconcile(frame.reconcile_tasks);
-    else if (frame.update_framework !== undefined) this.#repeatAll(frame.update_framework.framework_info.id?.value);
-    else if (frame.shutdown_framework !== undefined) this.#endFramework(frame.shutdown_framework.framework_id.value);
+    else if (frame.update_framework !== undefined) this.#resendUpdates(frame.update_framework.framework_info.id?.value);
+    else if (frame.shutdown_framework !== undefined) this.#shutdownFramework(frame.shutdown_framework.framework_id.value);
     else if (frame.drain_agent !== undefined) this.#beginDrain(frame.drain_agent);
     else if (frame.apply_operation !== undefined) this.#refuse(frame.apply_operation);
   }
@@ -137,17 +137,17 @@ export class EmulatedAgent {
   /** Sets a task's state and queues a status update. Does nothing if the task is already terminal. */
   report(task: EmulatedTask, state: mesos.TaskState): void {
     if (isTerminal(task.state)) return;
-    if (isTerminal(state)) this.#world.ends.cancel(task.end);
+    if (isTerminal(state)) this.#context.ends.cancel(task.end);
     task.state = state;
     task.updates ??= [];
-    const status = this.#statusOf(task, state, randomUuidBytes(this.#world.random));
+    const status = this.#statusOf(task, state, randomUuidBytes(this.#context.random));
     if (this.#drain !== undefined) status.reason = 'REASON_AGENT_DRAINING';
     if (task.updates.push(status) === 1) this.repeat(task);
   }
 
   /** Sends the update that is to be acknowledged next. */
   repeat(task: EmulatedTask): void {
-    const { unacknowledged, nowMs } = this.#world;
+    const { unacknowledged, nowMs } = this.#context;
     const status = task.updates?.[0];
     unacknowledged.delete(task);
     if (status === undefined || !this.isRegistered) return;
@@ -160,8 +160,8 @@ export class EmulatedAgent {
     this.#id = agent_id;
     this.masterId = master_info.id;
     this.#drain = undefined;
-    this.#send({ update_agent: { total_resources: this.#world.resources } });
-    this.#repeatAll(undefined);
+    this.#send({ update_agent: { total_resources: this.#context.resources } });
+    this.#resendUpdates(undefined);
   }
 
   #onPing({ connected }: link.Ping): void {
@@ -172,7 +172,7 @@ export class EmulatedAgent {
   }
 
   #run({ framework_info, tasks = [] }: link.RunTasks): void {
-    const { ends, frameworks, nowMs, reportsStarting, shapeOf } = this.#world;
+    const { ends, frameworks, nowMs, reportsStarting, shapeOf } = this.#context;
     const frameworkId = idOf(framework_info).value;
     const framework = frameworks.get(frameworkId) ?? framework_info;
     frameworks.set(frameworkId, framework);
@@ -213,7 +213,7 @@ export class EmulatedAgent {
 
   #kill({ framework_id, task_id }: link.KillTask): void {
     const task = this.#tasks.get(keyOf(framework_id.value, task_id.value));
-    if (task === undefined) this.#deny(framework_id, task_id, 'TASK_LOST');
+    if (task === undefined) this.#reportUnknownTask(framework_id, task_id, 'TASK_LOST');
     else this.report(task, 'TASK_KILLED');
   }
 
@@ -225,31 +225,31 @@ export class EmulatedAgent {
   #reconcile({ tasks = [] }: link.ReconcileTasks): void {
     for (const { framework_id, partition_aware, task_id } of tasks)
       if (!this.#tasks.has(keyOf(framework_id.value, task_id.value)))
-        this.#deny(framework_id, task_id, partition_aware === true ? 'TASK_DROPPED' : 'TASK_LOST');
+        this.#reportUnknownTask(framework_id, task_id, partition_aware === true ? 'TASK_DROPPED' : 'TASK_LOST');
   }
 
   /** Sends a terminal status update for a task that this agent does not have. */
-  #deny(framework_id: mesos.FrameworkID, task_id: mesos.TaskID, state: mesos.TaskState): void {
+  #reportUnknownTask(framework_id: mesos.FrameworkID, task_id: mesos.TaskID, state: mesos.TaskState): void {
     const status = {
       task_id,
       state,
       source: 'SOURCE_AGENT',
       reason: 'REASON_RECONCILIATION',
       agent_id: this.#id,
-      timestamp: this.#world.unixSeconds(),
+      timestamp: this.#context.unixSeconds(),
       uuid: undefined,
     } as const;
     this.#send({ status_update: { framework_id, status, latest_state: state } });
   }
 
   /** Resends the pending updates of one framework, or of all frameworks if `frameworkId` is undefined. */
-  #repeatAll(frameworkId: string | undefined): void {
+  #resendUpdates(frameworkId: string | undefined): void {
     for (const task of this.#tasks.values())
       if (frameworkId === undefined || frameworkId === task.framework.id?.value) this.repeat(task);
   }
 
-  #endFramework(frameworkId: string): void {
-    const { ends, frameworks, unacknowledged } = this.#world;
+  #shutdownFramework(frameworkId: string): void {
+    const { ends, frameworks, unacknowledged } = this.#context;
     frameworks.delete(frameworkId);
     for (const [key, task] of this.#tasks) {
       if (task.framework.id?.value !== frameworkId) continue;
@@ -264,10 +264,10 @@ export class EmulatedAgent {
       operation_id: info.id,
       state: 'OPERATION_ERROR',
       message: 'An emulated agent has no reservations and no volumes',
-      uuid: { value: randomUuidBytes(this.#world.random) },
+      uuid: { value: randomUuidBytes(this.#context.random) },
       agent_id: this.#id,
     };
-    this.#send({ operation_update: { framework_id, uuid, status, total_resources: this.#world.resources } });
+    this.#send({ operation_update: { framework_id, uuid, status, total_resources: this.#context.resources } });
   }
 
   /**
@@ -281,7 +281,7 @@ export class EmulatedAgent {
       source: 'SOURCE_EXECUTOR',
       agent_id: this.#id,
       executor_id: { value: id },
-      timestamp: this.#world.unixSeconds(),
+      timestamp: this.#context.unixSeconds(),
       uuid,
       container_status: {
         container_id: { value: `${hex(this.#number, 8)}-0000-4000-8000-${hex(serial, 12)}` },
@@ -293,7 +293,7 @@ export class EmulatedAgent {
 
   #describe(task: EmulatedTask): mesos.Task {
     const { framework, id, shape, state, updates } = task;
-    const before = this.#world.reportsStarting && state !== 'TASK_STARTING' ? ['TASK_STARTING' as const] : [];
+    const before = this.#context.reportsStarting && state !== 'TASK_STARTING' ? ['TASK_STARTING' as const] : [];
     return {
       name: shape.name,
       task_id: { value: id },

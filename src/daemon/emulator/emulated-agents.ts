@@ -13,16 +13,16 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import { LinkClient } from '../link/link-client.js';
 import type { AgentFrameBody } from '../link/link-protocol.js';
 import { joinCluster } from '../security/join-cluster.js';
-import type { HeldToken } from '../security/join-token.js';
-import { persist } from '../security/persist.js';
-import { type AgentWorld, EmulatedAgent, type EmulatedTask } from './emulated-agent.js';
-import type { Credentials, Masters } from './masters.js';
-import type { HeldTasks } from './task-book.js';
-import { TaskShapes } from './task-shapes.js';
-import type { Vigil } from './vigil.js';
+import type { ConfiguredJoinToken } from '../security/join-token.js';
+import { retryWithBackoff } from '../security/persist.js';
+import { type EmulatedAgentContext, EmulatedAgent, type EmulatedTask } from './emulated-agent.js';
+import type { EmulatorCredentials, TargetMasters } from './masters.js';
+import type { AgentTaskStates } from './task-book.js';
+import { TaskFieldCache } from './task-shapes.js';
+import type { ProgressWatchdog } from './vigil.js';
 
-export interface EmulatedAgentsOptions extends Pick<AgentWorld, 'hostname' | 'reportsStarting' | 'resources'> {
-  readonly masters: Pick<Masters, 'addresses'> & { readonly credentials?: Pick<Credentials, 'joinToken'> | undefined };
+export interface EmulatedAgentsOptions extends Pick<EmulatedAgentContext, 'hostname' | 'reportsStarting' | 'resources'> {
+  readonly masters: Pick<TargetMasters, 'addresses'> & { readonly credentials?: Pick<EmulatorCredentials, 'joinToken'> | undefined };
   readonly count: number;
   readonly perConnection: number;
   readonly clock: Clock;
@@ -37,39 +37,39 @@ export interface EmulatedAgentsOptions extends Pick<AgentWorld, 'hostname' | 're
 }
 
 /** Number of registered agents by MasterInfo.id, which changes every term. Former leaders remain with a count of 0. */
-export type Registered = ReadonlyMap<string, number>;
+export type AgentCountsByMaster = ReadonlyMap<string, number>;
 
 /** Counts the agents registered with any master other than `formerId`. */
-export function countRegistered(registered: Registered, formerId?: string): number {
+export function countRegistered(registered: AgentCountsByMaster, formerId?: string): number {
   let count = 0;
   for (const [masterId, own] of registered) if (masterId !== formerId) count += own;
   return count;
 }
 
 /** Counts the leader changes that at least one agent has observed. */
-export function countChangesOfLeader(registered: Registered): number {
+export function countLeaderChanges(registered: AgentCountsByMaster): number {
   return Math.max(0, registered.size - 1);
 }
 
 /** Waits until `count` agents have registered. Resolves to false if the run finishes first. */
-export function untilJoined(vigil: Vigil, count: number, countJoined: () => number): Promise<boolean> {
-  return vigil.until(
+export function waitForAgentsToJoin(watchdog: ProgressWatchdog, count: number, countJoined: () => number): Promise<boolean> {
+  return watchdog.until(
     () => countJoined() === count,
     () => ({ count: countJoined(), what: 'agents have joined' }),
   );
 }
 
 /** Retry interval for status updates, equal to a real agent's initial interval. */
-const REPEAT_MS = 10_000;
+const UPDATE_RETRY_MS = 10_000;
 const SWEEP_MS = 1_000;
 /** Maximum concurrent connection attempts, since a server accepts only a limited number at once. */
-const DIALS_AT_ONCE = 500;
+const MAX_CONCURRENT_DIALS = 500;
 /** Maximum concurrent joins to a secured cluster. Each costs two TLS handshakes and a signature. */
-const JOINS_AT_ONCE = 50;
+const MAX_CONCURRENT_JOINS = 50;
 
 export class EmulatedAgents {
   readonly #options: EmulatedAgentsOptions;
-  readonly #world: AgentWorld;
+  readonly #context: EmulatedAgentContext;
   readonly #clients: LinkClient[] = [];
   readonly #agents: EmulatedAgent[] = [];
   /** Pending registrations, delayed by the jitter that the leader requested. */
@@ -81,9 +81,9 @@ export class EmulatedAgents {
 
   constructor(options: EmulatedAgentsOptions) {
     const { clock, hostname, masters, random, reportsStarting, resources } = options;
-    const shapes = new TaskShapes();
+    const shapes = new TaskFieldCache();
     this.#options = options;
-    this.#world = {
+    this.#context = {
       resources,
       reportsStarting,
       hostname,
@@ -98,10 +98,10 @@ export class EmulatedAgents {
     this.#timer = new DeadlineTimer(clock, () => this.#onDue());
     this.#sweep = setInterval(() => this.#repeatUpdates(), SWEEP_MS);
     setMaxListeners(0, this.#closing.signal);
-    for (let i = 0; i < (masters.credentials === undefined ? DIALS_AT_ONCE : JOINS_AT_ONCE); i++) this.#addConnection();
+    for (let i = 0; i < (masters.credentials === undefined ? MAX_CONCURRENT_DIALS : MAX_CONCURRENT_JOINS); i++) this.#addConnection();
   }
 
-  get registered(): Registered {
+  get registered(): AgentCountsByMaster {
     return this.#registered;
   }
 
@@ -116,7 +116,7 @@ export class EmulatedAgents {
   }
 
   /** Returns the task states of all agents, grouped by framework name. */
-  heldTasks(): ReadonlyMap<string, HeldTasks> {
+  heldTasks(): ReadonlyMap<string, AgentTaskStates> {
     const held = new Map<string, Map<string, mesos.TaskState>>();
     for (const { framework, id, state } of this.tasks())
       held.set(framework.name, (held.get(framework.name) ?? new Map()).set(id, state));
@@ -125,7 +125,7 @@ export class EmulatedAgents {
 
   /** Number of status updates in flight. */
   get unacknowledged(): number {
-    return this.#world.unacknowledged.size;
+    return this.#context.unacknowledged.size;
   }
 
   /** Closes all connections. With `leaves`, the agents unregister first. */
@@ -152,7 +152,7 @@ export class EmulatedAgents {
     };
     const agents = Array.from(
       { length: Math.min(perConnection, count - first) },
-      (_, at) => new EmulatedAgent(this.#world, first + at + 1, (frame) => send(at + 1, frame)),
+      (_, at) => new EmulatedAgent(this.#context, first + at + 1, (frame) => send(at + 1, frame)),
     );
     for (const agent of agents) this.#agents.push(agent);
     const connect = (trust?: Trust) => {
@@ -163,11 +163,11 @@ export class EmulatedAgents {
   }
 
   /** Obtains a certificate for one connection, like a new agent, but keeps the keys in memory. */
-  async #join(token: HeldToken): Promise<Trust> {
+  async #join(token: ConfiguredJoinToken): Promise<Trust> {
     const { logger, masters } = this.#options;
     const { signal } = this.#closing;
     const attempt = () => joinCluster({ masters: masters.addresses, token, request: { kind: 'AGENT' }, signal });
-    const keys = await persist({ logger, signal }, 'no master lets an emulated agent join', attempt);
+    const keys = await retryWithBackoff({ logger, signal }, 'no master lets an emulated agent join', attempt);
     return { role: 'master', keys: new KeyRing(keys) };
   }
 
@@ -186,7 +186,7 @@ export class EmulatedAgents {
         onUp: (welcome) => {
           if (last === undefined) this.#addConnection();
           last = welcome;
-          const dueMs = () => this.#world.nowMs() + welcome.reregister_jitter_ms * random.next();
+          const dueMs = () => this.#context.nowMs() + welcome.reregister_jitter_ms * random.next();
           waiting = agents.map((agent) => this.#registrations.arm(dueMs(), agent));
           this.#followDeadlines();
         },
@@ -230,8 +230,8 @@ export class EmulatedAgents {
   }
 
   #onDue(): void {
-    const { ends } = this.#world;
-    const nowMs = this.#world.nowMs();
+    const { ends } = this.#context;
+    const nowMs = this.#context.nowMs();
     for (let agent = this.#registrations.pop(nowMs); agent; agent = this.#registrations.pop(nowMs)) agent.register();
     for (let task = ends.pop(nowMs); task; task = ends.pop(nowMs)) task.agent.report(task, 'TASK_FINISHED');
     this.#followDeadlines();
@@ -239,13 +239,13 @@ export class EmulatedAgents {
 
   #followDeadlines(): void {
     const never = Number.POSITIVE_INFINITY;
-    const dueMs = Math.min(this.#registrations.nextDeadlineMs() ?? never, this.#world.ends.nextDeadlineMs() ?? never);
+    const dueMs = Math.min(this.#registrations.nextDeadlineMs() ?? never, this.#context.ends.nextDeadlineMs() ?? never);
     this.#timer.follow(dueMs === never || this.#isClosed ? undefined : dueMs);
   }
 
   #repeatUpdates(): void {
-    const beforeMs = this.#world.nowMs() - REPEAT_MS;
-    for (const [task, sentMs] of this.#world.unacknowledged) {
+    const beforeMs = this.#context.nowMs() - UPDATE_RETRY_MS;
+    for (const [task, sentMs] of this.#context.unacknowledged) {
       if (sentMs > beforeMs) return;
       task.agent.repeat(task);
     }

@@ -4,16 +4,16 @@
  */
 import type { Clock } from '../../base/clock.js';
 import { MesoError } from '../../base/error.js';
-import { OfferRoom } from '../../client/offer-room.js';
+import { RemainingOffer } from '../../client/offer-room.js';
 import { SchedulerClient } from '../../client/scheduler-client.js';
 import type { SchedulerEvent } from '../../client/scheduler-events.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import type { Masters } from './masters.js';
-import { type HeldTasks, TaskBook } from './task-book.js';
+import type { TargetMasters } from './masters.js';
+import { type AgentTaskStates, EmulatedTaskTracker } from './task-book.js';
 import type { Workload } from './workload.js';
 
 export interface EmulatedFrameworkOptions {
-  readonly masters: Masters;
+  readonly masters: TargetMasters;
   readonly name: string;
   readonly roles: readonly string[];
   readonly format: 'json' | 'protobuf';
@@ -34,7 +34,7 @@ const FRAMEWORK = {
   capabilities: [{ type: 'MULTI_ROLE' as const }],
 };
 /** Maximum number of tasks in one RECONCILE call. */
-const MAX_ASKED = 10_000;
+const MAX_RECONCILE_TASKS = 10_000;
 
 export class EmulatedFramework {
   /** Rejects when the master ends the subscription, or finds a task invalid. */
@@ -43,7 +43,7 @@ export class EmulatedFramework {
   readonly #client: SchedulerClient;
   /** Outstanding offers by id, oldest first. */
   readonly #offers = new Map<string, mesos.Offer>();
-  readonly #book: TaskBook;
+  readonly #tracker: EmulatedTaskTracker;
   #leaderId: string | undefined;
   #subscribedMs = 0;
   #count = 0;
@@ -54,7 +54,7 @@ export class EmulatedFramework {
     const { format, masters, name, roles } = options;
     const account = masters.credentials?.frameworks;
     this.#options = options;
-    this.#book = new TaskBook(options.workload);
+    this.#tracker = new EmulatedTaskTracker(options.workload);
     this.#unlaunched = options.workload.options.tasksPerFramework ?? Number.POSITIVE_INFINITY;
     this.#client = new SchedulerClient({
       masters: masters.addresses.join(','),
@@ -77,18 +77,18 @@ export class EmulatedFramework {
     if (offer === undefined) return false;
     const { name, workload } = this.#options;
     const { agent_id } = offer;
-    const room = new OfferRoom(offer.resources ?? []);
+    const remaining = new RemainingOffer(offer.resources ?? []);
     const tasks: mesos.TaskInfo[] = [];
     this.#offers.delete(offer.id.value);
-    const most = Math.min(this.#unlaunched, workload.options.tasksPerOffer ?? Number.POSITIVE_INFINITY);
-    while (tasks.length < most && workload.hasRoom(nowMs, { isFilling: true })) {
-      const resources = room.takeScalars(workload.options.needs);
+    const maxTasks = Math.min(this.#unlaunched, workload.options.tasksPerOffer ?? Number.POSITIVE_INFINITY);
+    while (tasks.length < maxTasks && workload.canLaunch(nowMs, { isFilling: true })) {
+      const resources = remaining.takeScalars(workload.options.needs);
       if (resources === undefined) break;
       const lengthMs = workload.options.lengthMs();
       const value = `${name}.${++this.#count}`;
       const command = { value: `sleep ${lengthMs === undefined ? 'infinity' : (lengthMs / 1000).toFixed(3)}` };
       tasks.push({ name, task_id: { value }, agent_id, resources, command, labels: workload.options.labels });
-      this.#book.onLaunch(value, agent_id, nowMs);
+      this.#tracker.onLaunch(value, agent_id, nowMs);
     }
     const sent =
       tasks.length === 0 ? this.#client.decline([offer.id]) : this.#client.launch([offer.id], tasks, NO_FILTER);
@@ -96,7 +96,7 @@ export class EmulatedFramework {
     this.#unlaunched -= tasks.length;
     if (this.#unlaunched > 0) return true;
     this.#client.suppress().catch(ignore);
-    this.#giveBackOffers();
+    this.#declineOffers();
     return true;
   }
 
@@ -104,8 +104,8 @@ export class EmulatedFramework {
    * Reconciles unconfirmed launches from before the current subscription. Called periodically, because the leader does
    * not answer for tasks whose agent has not re-registered.
    */
-  askAboutLaunches(): void {
-    const tasks = this.#book.launchedBefore(this.#subscribedMs, MAX_ASKED);
+  reconcileLaunches(): void {
+    const tasks = this.#tracker.launchedBefore(this.#subscribedMs, MAX_RECONCILE_TASKS);
     if (tasks.length > 0 && this.#client.isSubscribed) this.#client.reconcile(tasks).catch(ignore);
   }
 
@@ -113,9 +113,9 @@ export class EmulatedFramework {
    * Compares the framework's tasks with the agents' to find lost and duplicated ones. `held` is keyed by framework
    * name.
    */
-  audit(held: ReadonlyMap<string, HeldTasks>): void {
+  audit(held: ReadonlyMap<string, AgentTaskStates>): void {
     const { clock, name } = this.#options;
-    this.#book.audit(held.get(name) ?? new Map(), clock.now().monotonicMs);
+    this.#tracker.audit(held.get(name) ?? new Map(), clock.now().monotonicMs);
   }
 
   /** Disconnects. With `leaves`, tears down the framework and its tasks first. */
@@ -125,14 +125,14 @@ export class EmulatedFramework {
   }
 
   async #follow(): Promise<void> {
-    for await (const events of this.#client.eventsInBatches()) for (const event of events) this.#take(event);
+    for await (const events of this.#client.eventsInBatches()) for (const event of events) this.#onEvent(event);
   }
 
-  #take(event: SchedulerEvent): void {
+  #onEvent(event: SchedulerEvent): void {
     if (event.type === 'UPDATE') this.#onUpdate(event.status);
     else if (event.type === 'OFFERS') {
       for (const offer of event.offers) this.#offers.set(offer.id.value, offer);
-      if (this.#unlaunched === 0) this.#giveBackOffers();
+      if (this.#unlaunched === 0) this.#declineOffers();
       this.#options.onOffers(this.#leaderId);
       this.#options.onChance();
     } else if (event.type === 'RESCIND') this.#offers.delete(event.offerId.value);
@@ -149,7 +149,7 @@ export class EmulatedFramework {
     if (status.state === 'TASK_ERROR')
       throw new MesoError('REFUSED', `a master refuses an emulated task: ${status.message ?? status.reason}`);
     this.#client.acknowledge(status).catch(ignore);
-    const outcome = this.#book.onUpdate(status, clock.now().monotonicMs);
+    const outcome = this.#tracker.onUpdate(status, clock.now().monotonicMs);
     if (outcome === 'dropped') this.#onDropped();
     if (outcome !== undefined) onChance();
   }
@@ -159,7 +159,7 @@ export class EmulatedFramework {
     if (this.#unlaunched === 1) this.#client.revive().catch(ignore);
   }
 
-  #giveBackOffers(): void {
+  #declineOffers(): void {
     const ids = Array.from(this.#offers.values(), ({ id }) => id);
     this.#offers.clear();
     if (ids.length > 0) this.#client.decline(ids, NO_FILTER).catch(ignore);

@@ -1,11 +1,11 @@
 /** The frameworks of an emulation. They answer offers round-robin whenever the workload allows more launches. */
 import { EmulatedFramework, type EmulatedFrameworkOptions } from './emulated-framework.js';
-import type { HeldTasks } from './task-book.js';
+import type { AgentTaskStates } from './task-book.js';
 
 export interface EmulatedFrameworksOptions
   extends Omit<EmulatedFrameworkOptions, 'name' | 'onChance' | 'onOffers' | 'roles'> {
   readonly count: number;
-  /** Returns the name of the framework at an index. Defaults to `nameOf`. */
+  /** Returns the name of the framework at an index. Defaults to `emulatedFrameworkName`. */
   readonly name?: ((at: number) => string) | undefined;
   /** Roles of every framework. By default each uses its own name as its role. */
   readonly roles?: readonly string[] | undefined;
@@ -16,9 +16,9 @@ export interface EmulatedFrameworksOptions
 
 /** Interval between launch attempts when the launch rate is limited. */
 const PACE_MS = 5;
-const ASK_EVERY_MS = 1_000;
+const RECONCILE_INTERVAL_MS = 1_000;
 
-export function nameOf(at: number): string {
+export function emulatedFrameworkName(at: number): string {
   return `emulated-${at + 1}`;
 }
 
@@ -26,33 +26,33 @@ export class EmulatedFrameworks {
   readonly #options: EmulatedFrameworksOptions;
   readonly #frameworks: readonly EmulatedFramework[];
   /** Frameworks that may hold offers, in round-robin order. */
-  readonly #hopeful = new Set<EmulatedFramework>();
+  readonly #withOffers = new Set<EmulatedFramework>();
   readonly #timers: readonly (NodeJS.Timeout | undefined)[];
-  #turn: NodeJS.Immediate | undefined;
+  #scheduled: NodeJS.Immediate | undefined;
   #isClosed = false;
 
   constructor(options: EmulatedFrameworksOptions) {
     this.#options = options;
     this.#frameworks = Array.from({ length: options.count }, (_, at) => {
-      const name = (options.name ?? nameOf)(at);
+      const name = (options.name ?? emulatedFrameworkName)(at);
       const framework: EmulatedFramework = new EmulatedFramework({
         ...options,
         name,
         roles: options.roles ?? [name],
         onChance: () => this.#launchSoon(),
         onOffers: (leaderId) => {
-          this.#hopeful.add(framework);
+          this.#withOffers.add(framework);
           options.onOffers?.(leaderId);
         },
       });
       framework.ended.catch(options.onFailed);
       return framework;
     });
-    const ask = () => {
-      for (const framework of this.#frameworks) framework.askAboutLaunches();
+    const reconcile = () => {
+      for (const framework of this.#frameworks) framework.reconcileLaunches();
     };
     const isPaced = options.workload.options.rate !== undefined;
-    this.#timers = [setInterval(ask, ASK_EVERY_MS), isPaced ? setInterval(() => this.#launch(), PACE_MS) : undefined];
+    this.#timers = [setInterval(reconcile, RECONCILE_INTERVAL_MS), isPaced ? setInterval(() => this.#launch(), PACE_MS) : undefined];
   }
 
   /** Counts the frameworks subscribed to any leader other than `formerId`. */
@@ -61,7 +61,7 @@ export class EmulatedFrameworks {
   }
 
   /** Checks every framework for lost and duplicated tasks. `held` is keyed by framework name. */
-  audit(held: ReadonlyMap<string, HeldTasks>): void {
+  audit(held: ReadonlyMap<string, AgentTaskStates>): void {
     for (const framework of this.#frameworks) framework.audit(held);
   }
 
@@ -72,8 +72,8 @@ export class EmulatedFrameworks {
   }
 
   #launchSoon(): void {
-    this.#turn ??= setImmediate(() => {
-      this.#turn = undefined;
+    this.#scheduled ??= setImmediate(() => {
+      this.#scheduled = undefined;
       this.#launch();
     });
   }
@@ -83,10 +83,10 @@ export class EmulatedFrameworks {
     if (this.#isClosed) return;
     const nowMs = clock.now().monotonicMs;
     // A framework that is re-added to the set is visited again after all others.
-    for (const framework of this.#hopeful) {
-      if (!workload.hasRoom(nowMs)) return;
-      this.#hopeful.delete(framework);
-      if (framework.answerOffer(nowMs)) this.#hopeful.add(framework);
+    for (const framework of this.#withOffers) {
+      if (!workload.canLaunch(nowMs)) return;
+      this.#withOffers.delete(framework);
+      if (framework.answerOffer(nowMs)) this.#withOffers.add(framework);
     }
   }
 }

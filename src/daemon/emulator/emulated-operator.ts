@@ -9,11 +9,11 @@ import { pause } from '../../client/back-off.js';
 import { OperatorClient } from '../../client/operator-client.js';
 import type * as master from '../../wire/gen/master.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import type { Masters } from './masters.js';
+import type { TargetMasters } from './masters.js';
 import type { WorkloadOptions } from './workload.js';
 
 export interface EmulatedOperatorOptions {
-  readonly masters: Masters;
+  readonly masters: TargetMasters;
   readonly everyMs: number;
   readonly agentIds: readonly mesos.AgentID[];
   readonly roles: readonly string[];
@@ -22,11 +22,11 @@ export interface EmulatedOperatorOptions {
 }
 
 /** Number of operator calls of each kind that the masters confirmed. */
-export type Changes = Record<'drains' | 'reactivations' | 'quotas' | 'weights', number>;
+export type OperatorCallCounts = Record<'drains' | 'reactivations' | 'quotas' | 'weights', number>;
 
 /** Maximum number of agents drained at the same time. */
-const MOST_OUT = 10;
-const PASSING: ReadonlySet<MesoErrorCode> = new Set([
+const MAX_DRAINED = 10;
+const TRANSIENT_ERRORS: ReadonlySet<MesoErrorCode> = new Set([
   'CONNECTION_LOST',
   'NO_LEADER',
   'NO_MASTER',
@@ -35,16 +35,16 @@ const PASSING: ReadonlySet<MesoErrorCode> = new Set([
 ]);
 
 export class EmulatedOperator {
-  readonly changes: Changes = { drains: 0, reactivations: 0, quotas: 0, weights: 0 };
+  readonly changes: OperatorCallCounts = { drains: 0, reactivations: 0, quotas: 0, weights: 0 };
   /** Rejects if a call fails with a non-transient error. */
   readonly ended: Promise<void>;
   readonly #options: EmulatedOperatorOptions;
   readonly #client: OperatorClient;
   readonly #closing = new AbortController();
   /** Agents known to be draining or drained, oldest first. */
-  readonly #out = new Set<mesos.AgentID>();
+  readonly #drained = new Set<mesos.AgentID>();
   /** An agent whose drain state is unknown after a failed call. It is drained next. */
-  #inDoubt: mesos.AgentID | undefined;
+  #unconfirmedAgent: mesos.AgentID | undefined;
 
   constructor(options: EmulatedOperatorOptions) {
     const { addresses, credentials } = options.masters;
@@ -66,37 +66,37 @@ export class EmulatedOperator {
         await this.#reactivate();
         await this.#changeRole();
       } catch (error) {
-        if (!signal.aborted && !(error instanceof MesoError && PASSING.has(error.code))) throw error;
+        if (!signal.aborted && !(error instanceof MesoError && TRANSIENT_ERRORS.has(error.code))) throw error;
       }
   }
 
-  get #mostOut(): number {
-    return Math.min(MOST_OUT, Math.ceil(this.#options.agentIds.length / 10));
+  get #maxDrained(): number {
+    return Math.min(MAX_DRAINED, Math.ceil(this.#options.agentIds.length / 10));
   }
 
   async #drain(): Promise<void> {
-    if (this.#inDoubt === undefined && this.#out.size >= this.#mostOut) return;
-    const agent_id = this.#inDoubt ?? this.#anyOf(this.#options.agentIds);
-    if (agent_id === undefined || this.#out.has(agent_id)) return;
-    this.#inDoubt = agent_id;
+    if (this.#unconfirmedAgent === undefined && this.#drained.size >= this.#maxDrained) return;
+    const agent_id = this.#unconfirmedAgent ?? this.#anyOf(this.#options.agentIds);
+    if (agent_id === undefined || this.#drained.has(agent_id)) return;
+    this.#unconfirmedAgent = agent_id;
     await this.#change('drains', { type: 'DRAIN_AGENT', drain_agent: { agent_id } });
-    this.#inDoubt = undefined;
-    this.#out.add(agent_id);
+    this.#unconfirmedAgent = undefined;
+    this.#drained.add(agent_id);
   }
 
   async #reactivate(): Promise<void> {
-    const [agent_id] = this.#out;
-    if (agent_id === undefined || this.#out.size < this.#mostOut) return;
+    const [agent_id] = this.#drained;
+    if (agent_id === undefined || this.#drained.size < this.#maxDrained) return;
     try {
       await this.#change('reactivations', { type: 'REACTIVATE_AGENT', reactivate_agent: { agent_id } });
     } catch (error) {
       // The agent is still draining.
       if (error instanceof MesoError && error.code === 'BAD_INPUT') return;
-      this.#inDoubt = agent_id;
-      this.#out.delete(agent_id);
+      this.#unconfirmedAgent = agent_id;
+      this.#drained.delete(agent_id);
       throw error;
     }
-    this.#out.delete(agent_id);
+    this.#drained.delete(agent_id);
   }
 
   async #changeRole(): Promise<void> {
@@ -121,7 +121,7 @@ export class EmulatedOperator {
     );
   }
 
-  async #change(kind: keyof Changes, call: master.Call): Promise<void> {
+  async #change(kind: keyof OperatorCallCounts, call: master.Call): Promise<void> {
     await this.#client.call(call, { signal: this.#closing.signal });
     this.changes[kind] += 1;
   }

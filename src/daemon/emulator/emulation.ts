@@ -4,18 +4,18 @@
  */
 import type { Clock } from '../../base/clock.js';
 import { AgentsThread, type AgentsThreadOptions } from './agents-thread.js';
-import type { Outstanding, Quantiles } from './durations.js';
-import { countChangesOfLeader, countRegistered, untilJoined } from './emulated-agents.js';
-import { EmulatedFrameworks, nameOf } from './emulated-frameworks.js';
-import { type Changes, EmulatedOperator } from './emulated-operator.js';
-import type { LeaderEnd, Masters, Usage } from './masters.js';
-import { longerPauses, type Pauses, readPauses } from './pauses.js';
-import { Probes } from './probes.js';
-import { type Headway, Vigil } from './vigil.js';
-import { type Tally, Workload, type WorkloadOptions } from './workload.js';
+import type { UnfinishedDurations, Quantiles } from './durations.js';
+import { countLeaderChanges, countRegistered, waitForAgentsToJoin } from './emulated-agents.js';
+import { EmulatedFrameworks, emulatedFrameworkName } from './emulated-frameworks.js';
+import { type OperatorCallCounts, EmulatedOperator } from './emulated-operator.js';
+import type { LeaderFailureMode, TargetMasters, MasterUsage } from './masters.js';
+import { maxPauses, type LeaderPauses, readPauses } from './pauses.js';
+import { LatencyProbes } from './probes.js';
+import { type WaitProgress, ProgressWatchdog } from './vigil.js';
+import { type WorkloadTally, Workload, type WorkloadOptions } from './workload.js';
 
 export interface EmulationOptions {
-  readonly masters: Masters;
+  readonly masters: TargetMasters;
   readonly agents: Omit<AgentsThreadOptions, 'masters' | 'onFailed'>;
   readonly frameworks: { readonly count: number; readonly format: 'json' | 'protobuf' };
   readonly workload: WorkloadOptions;
@@ -24,18 +24,18 @@ export interface EmulationOptions {
    * tasks, kills and probes are reached.
    */
   readonly durationMs: number | undefined;
-  readonly kills: Kills | undefined;
+  readonly kills: LeaderKillOptions | undefined;
   readonly probes: { readonly count: number; readonly lengthMs: number } | undefined;
   /** Interval between rounds of the emulated operator. Undefined disables the operator. */
   readonly churnMs: number | undefined;
   readonly clock: Clock;
   /** Aborting with a MesoError fails the run. Any other reason stops it with partial results. */
   readonly signal: AbortSignal;
-  onMoment(moment: Moment): void;
+  onMoment(moment: EmulationSample): void;
 }
 
-export interface Kills {
-  readonly how: LeaderEnd;
+export interface LeaderKillOptions {
+  readonly how: LeaderFailureMode;
   /** Delay from the start of the workload to the first kill, and from each recovery to the next kill. */
   readonly afterMs: number;
   /**
@@ -46,19 +46,19 @@ export interface Kills {
 }
 
 /** A sample of the cluster's state, taken once a second. */
-export interface Moment {
+export interface EmulationSample {
   readonly atMs: number;
   readonly agents: number;
   readonly started: number;
   readonly running: number;
   readonly lost: number;
   readonly kills: number;
-  readonly masters: Usage | undefined;
+  readonly masters: MasterUsage | undefined;
   readonly ownCpuSeconds: number;
 }
 
 /** Recovery times measured from a leader kill. A time is undefined if the run finished first. */
-export interface Failover {
+export interface FailoverTimes {
   readonly running: number;
   firstOfferMs?: number | undefined;
   frameworksBackMs?: number | undefined;
@@ -66,51 +66,51 @@ export interface Failover {
   /** Time from the kill to the end of the run, if recovery was incomplete. */
   cutShortMs?: number | undefined;
   /** The new leader's longest pauses during recovery. */
-  pauses?: Pauses | undefined;
+  pauses?: LeaderPauses | undefined;
 }
 
 export interface EmulationResult {
   /** Samples taken at the start, after all agents registered, and at the end. */
-  readonly moments: readonly [Moment, Moment, Moment];
-  readonly tasks: Tally;
+  readonly moments: readonly [EmulationSample, EmulationSample, EmulationSample];
+  readonly tasks: WorkloadTally;
   /** Time from the second sample until the target number of tasks had started, or until the end of the run. */
   readonly startingMs: number;
-  readonly failovers: readonly Failover[];
+  readonly failovers: readonly FailoverTimes[];
   /** Number of leader changes that no kill caused. */
   readonly elections: number;
   /** The leader's longest pauses while agents registered, and during the workload excluding failovers. */
-  readonly pauses: { readonly joining: Pauses; readonly work: Pauses };
+  readonly pauses: { readonly joining: LeaderPauses; readonly work: LeaderPauses };
   readonly probes:
     | {
         readonly count: number;
         readonly delays: Quantiles;
-        readonly overdue: Outstanding;
+        readonly overdue: UnfinishedDurations;
         readonly fullness: number | undefined;
       }
     | undefined;
-  readonly changes: Changes | undefined;
+  readonly changes: OperatorCallCounts | undefined;
 }
 
-const MOMENT_MS = 1_000;
+const SAMPLE_INTERVAL_MS = 1_000;
 
 export class Emulation {
   readonly #options: EmulationOptions;
-  readonly #vigil: Vigil;
+  readonly #watchdog: ProgressWatchdog;
   readonly #workload: Workload;
-  readonly #failovers: Failover[] = [];
+  readonly #failovers: FailoverTimes[] = [];
   readonly #startMs: number;
   readonly #agents: AgentsThread;
   #frameworks: EmulatedFrameworks | undefined;
-  #probes: Probes | undefined;
+  #probes: LatencyProbes | undefined;
   #operator: EmulatedOperator | undefined;
   #onOffers: ((leaderId: string | undefined) => void) | undefined;
-  #pauses: Pauses = {};
+  #pauses: LeaderPauses = {};
   #recoveries = 0;
 
   static async run(options: EmulationOptions): Promise<EmulationResult> {
     await readPauses(options.masters);
     const emulation = new Emulation(options);
-    const moments = setInterval(() => options.onMoment(emulation.#moment()), MOMENT_MS);
+    const moments = setInterval(() => options.onMoment(emulation.#sample()), SAMPLE_INTERVAL_MS);
     try {
       return await emulation.#run();
     } finally {
@@ -125,21 +125,21 @@ export class Emulation {
   private constructor(options: EmulationOptions) {
     const { agents, clock, masters, signal, workload } = options;
     this.#options = options;
-    this.#vigil = new Vigil(clock, signal);
+    this.#watchdog = new ProgressWatchdog(clock, signal);
     this.#workload = new Workload(workload);
-    this.#startMs = this.#vigil.nowMs;
-    this.#agents = new AgentsThread({ ...agents, masters, onFailed: this.#vigil.fail });
+    this.#startMs = this.#watchdog.nowMs;
+    this.#agents = new AgentsThread({ ...agents, masters, onFailed: this.#watchdog.fail });
   }
 
   async #run(): Promise<EmulationResult> {
-    const start = this.#moment();
-    await untilJoined(this.#vigil, this.#options.agents.count, () => countRegistered(this.#agents.registered));
+    const start = this.#sample();
+    await waitForAgentsToJoin(this.#watchdog, this.#options.agents.count, () => countRegistered(this.#agents.registered));
     const joining = await readPauses(this.#options.masters);
-    const joined = this.#moment();
+    const joined = this.#sample();
     this.#beginWork();
     await this.#killLeaders();
-    await this.#vigil.until(() => false, this.#headway);
-    const end = this.#moment();
+    await this.#watchdog.until(() => false, this.#progress);
+    const end = this.#sample();
     this.#frameworks?.audit(this.#agents.ask('heldTasks'));
     const { doneMs = this.#startMs + end.atMs } = this.#workload;
     const probes = this.#probes;
@@ -148,7 +148,7 @@ export class Emulation {
       tasks: this.#workload.tally(),
       startingMs: doneMs - this.#startMs - joined.atMs,
       failovers: this.#failovers,
-      elections: Math.max(0, countChangesOfLeader(this.#agents.registered) - this.#failovers.length),
+      elections: Math.max(0, countLeaderChanges(this.#agents.registered) - this.#failovers.length),
       probes: probes && {
         count: probes.delays.count,
         delays: probes.delays.quantiles(),
@@ -164,60 +164,60 @@ export class Emulation {
 
   #beginWork(): void {
     const { agents, churnMs, clock, durationMs, frameworks, kills, masters, probes, workload } = this.#options;
-    const vigil = this.#vigil;
-    const endMs = vigil.nowMs + (durationMs ?? 0);
-    const isAllThere = () => this.#headway() === undefined && this.#recoveries >= (kills?.count ?? 0);
-    vigil.isDone = durationMs === undefined ? isAllThere : () => vigil.nowMs >= endMs;
-    const common = { ...frameworks, masters, workload: this.#workload, clock, onFailed: vigil.fail };
+    const watchdog = this.#watchdog;
+    const endMs = watchdog.nowMs + (durationMs ?? 0);
+    const isAllThere = () => this.#progress() === undefined && this.#recoveries >= (kills?.count ?? 0);
+    watchdog.isDone = durationMs === undefined ? isAllThere : () => watchdog.nowMs >= endMs;
+    const common = { ...frameworks, masters, workload: this.#workload, clock, onFailed: watchdog.fail };
     this.#frameworks = new EmulatedFrameworks({ ...common, onOffers: (leaderId) => this.#onOffers?.(leaderId) });
-    this.#probes = probes && new Probes({ ...common, ...probes });
+    this.#probes = probes && new LatencyProbes({ ...common, ...probes });
     if (churnMs === undefined) return;
     this.#operator = new EmulatedOperator({
       masters,
       everyMs: churnMs,
       agentIds: this.#agents.ask('ids'),
-      roles: Array.from({ length: frameworks.count }, (_, at) => nameOf(at)),
+      roles: Array.from({ length: frameworks.count }, (_, at) => emulatedFrameworkName(at)),
       workload,
       random: agents.random,
     });
-    this.#operator.ended.catch(vigil.fail);
+    this.#operator.ended.catch(watchdog.fail);
   }
 
   /** Returns progress towards the target number of tasks or probes, or undefined if the run is not waiting for any. */
-  readonly #headway = (): Headway | undefined => {
+  readonly #progress = (): WaitProgress | undefined => {
     const { durationMs, probes, workload } = this.#options;
     if (durationMs !== undefined) return undefined;
     const restMs = workload.meanLengthMs;
     const probed = this.#probes?.delays.count ?? 0;
-    const lacksProbes = probed < (probes?.count ?? 0);
-    if (lacksProbes && this.#probes?.haveBegun === true) return { count: probed, what: 'probes have finished', restMs };
-    const lacksTasks = lacksProbes || (workload.tasks !== undefined && !this.#workload.isDone);
-    return lacksTasks ? { count: this.#workload.started, what: 'tasks have started', restMs } : undefined;
+    const needsProbes = probed < (probes?.count ?? 0);
+    if (needsProbes && this.#probes?.haveBegun === true) return { count: probed, what: 'probes have finished', restMs };
+    const needsTasks = needsProbes || (workload.tasks !== undefined && !this.#workload.isDone);
+    return needsTasks ? { count: this.#workload.started, what: 'tasks have started', restMs } : undefined;
   };
 
   async #killLeaders(): Promise<void> {
     const { kills, workload } = this.#options;
     if (kills === undefined) return;
     if (kills.count !== undefined && workload.tasks !== undefined)
-      await this.#vigil.until(() => this.#workload.isDone, this.#headway);
-    while (this.#recoveries !== kills.count && (await this.#vigil.pause(kills.afterMs, this.#headway)))
+      await this.#watchdog.until(() => this.#workload.isDone, this.#progress);
+    while (this.#recoveries !== kills.count && (await this.#watchdog.pause(kills.afterMs, this.#progress)))
       await this.#failOver(kills.how);
   }
 
-  async #failOver(how: LeaderEnd): Promise<void> {
+  async #failOver(how: LeaderFailureMode): Promise<void> {
     const { agents, frameworks, masters, signal } = this.#options;
-    const vigil = this.#vigil;
+    const watchdog = this.#watchdog;
     const leader = await masters.own?.findLeader(signal).catch((error: unknown) => {
       if (!signal.aborted) throw error;
     });
     await this.#notePauses();
-    if (leader === undefined || vigil.isOver) return;
-    const killedMs = vigil.nowMs;
+    if (leader === undefined || watchdog.isOver) return;
+    const killedMs = watchdog.nowMs;
     leader.end(how);
-    const failover: Failover = { running: this.#workload.running };
+    const failover: FailoverTimes = { running: this.#workload.running };
     this.#failovers.push(failover);
     const note = (what: 'agentsBackMs' | 'firstOfferMs' | 'frameworksBackMs', isThere: boolean) => {
-      if (isThere) failover[what] ??= vigil.nowMs - killedMs;
+      if (isThere) failover[what] ??= watchdog.nowMs - killedMs;
     };
     // Buffered offers from the killed leader may still arrive.
     this.#onOffers = (leaderId) => note('firstOfferMs', leaderId !== leader.id);
@@ -228,11 +228,11 @@ export class Emulation {
       note('agentsBackMs', agentsBack() === agents.count);
       return failover.frameworksBackMs !== undefined && failover.agentsBackMs !== undefined;
     };
-    const isBack = await vigil.until(isRecovered, () => ({
+    const isBack = await watchdog.until(isRecovered, () => ({
       count: agentsBack() + frameworksBack(),
       what: 'agents and frameworks have come back',
     }));
-    if (!isBack) failover.cutShortMs = vigil.nowMs - killedMs;
+    if (!isBack) failover.cutShortMs = watchdog.nowMs - killedMs;
     // Skip the old leader, which cannot respond if it was stopped. A single master leads again, and this scrape only
     // starts its measurement.
     const others = masters.addresses.filter((one) => one !== leader.address);
@@ -243,14 +243,14 @@ export class Emulation {
   }
 
   async #notePauses(): Promise<void> {
-    this.#pauses = longerPauses(this.#pauses, await readPauses(this.#options.masters));
+    this.#pauses = maxPauses(this.#pauses, await readPauses(this.#options.masters));
   }
 
-  #moment(): Moment {
+  #sample(): EmulationSample {
     const { lost, running, started } = this.#workload;
     const { system, user } = process.cpuUsage();
     return {
-      atMs: this.#vigil.nowMs - this.#startMs,
+      atMs: this.#watchdog.nowMs - this.#startMs,
       agents: countRegistered(this.#agents.registered),
       started,
       running,

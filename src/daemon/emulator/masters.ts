@@ -1,12 +1,12 @@
 /** The emulator's interface to the masters under test. */
 import type { Access } from '../../client/access.js';
-import type { HeldToken } from '../security/join-token.js';
+import type { ConfiguredJoinToken } from '../security/join-token.js';
 
-export interface Masters {
+export interface TargetMasters {
   /** HOST:PORT of each master. */
   readonly addresses: readonly string[];
   /** Undefined if the cluster is not secured. */
-  readonly credentials?: Credentials | undefined;
+  readonly credentials?: EmulatorCredentials | undefined;
   /**
    * The master processes, if the emulator started them. Undefined for an existing cluster, which is left as it was
    * found.
@@ -15,34 +15,34 @@ export interface Masters {
 }
 
 /** Credentials that emulated agents, frameworks and operators use in a secured cluster. */
-export interface Credentials {
-  readonly joinToken: HeldToken;
+export interface EmulatorCredentials {
+  readonly joinToken: ConfiguredJoinToken;
   readonly operator: Access;
   readonly frameworks: { readonly principal: string; readonly access: Access };
 }
 
 /** How the leader is made to fail. `kill` closes its connections; `stop` makes it unresponsive, like a power loss. */
-export type LeaderEnd = 'kill' | 'stop';
+export type LeaderFailureMode = 'kill' | 'stop';
 
 export interface MasterProcesses {
-  usage(): Usage;
+  usage(): MasterUsage;
   /** Returns the largest master heap in bytes after a full GC. Requires masters started with `areWeighed`. */
   weighHeap(signal: AbortSignal): Promise<number>;
   /** Returns the leader once all masters are up, so that killing it leaves a majority. */
-  findLeader(signal: AbortSignal): Promise<Leader>;
+  findLeader(signal: AbortSignal): Promise<LeaderProcess>;
 }
 
-export interface Leader {
+export interface LeaderProcess {
   /** The leader's MasterInfo.id. */
   readonly id: string;
   readonly address: string;
   /** Kills or stops the process. A killed master restarts immediately if the others do not form a majority. */
-  end(how: LeaderEnd): void;
+  end(how: LeaderFailureMode): void;
   /** Continues the stopped process or restarts the killed one. */
   resume(): void;
 }
 
-export interface Usage {
+export interface MasterUsage {
   /** Total CPU time of all master processes so far. */
   readonly cpuSeconds: number;
   /** Resident memory of each master. */

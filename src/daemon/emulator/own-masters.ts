@@ -12,13 +12,13 @@ import { systemRandom } from '../../base/system/random.js';
 import { OperatorClient } from '../../client/operator-client.js';
 import { isPortInUse } from '../../net/port-use.js';
 import { type ChildProcess, startTiedWorker } from '../../runtime/process/start-process.js';
-import { createAuthority } from '../../security/certificates/certificate.js';
+import { createCertificateAuthority } from '../../security/certificates/certificate.js';
 import { ADMIN_SOCKET } from '../config/work-dir.js';
-import { writeClusterFile } from '../security/cluster-file.js';
-import type { Credentials, Leader, LeaderEnd, Masters, Usage } from './masters.js';
-import { type ProcessUsage, usageOf } from './process-usage.js';
+import { writeSecurityFile } from '../security/cluster-file.js';
+import type { EmulatorCredentials, LeaderProcess, LeaderFailureMode, TargetMasters, MasterUsage } from './masters.js';
+import { type ProcessUsage, readProcessUsage } from './process-usage.js';
 
-export interface OwnMastersOptions {
+export interface SpawnedMastersOptions {
   readonly count: number;
   /** Directory in which the temporary directory is created. */
   readonly parentDir: string;
@@ -26,7 +26,7 @@ export interface OwnMastersOptions {
   readonly args: readonly string[];
   readonly environment: Readonly<Record<string, string>>;
   /** Creates accounts and tokens through a master's admin socket. Undefined for an unsecured cluster. */
-  readonly enrol?: ((masters: string, adminSocket: string, signal: AbortSignal) => Promise<Credentials>) | undefined;
+  readonly enrol?: ((masters: string, adminSocket: string, signal: AbortSignal) => Promise<EmulatorCredentials>) | undefined;
   /** Whether to start the masters with support for `weighHeap`. */
   readonly areWeighed: boolean;
   /** Called when a master exits unexpectedly. */
@@ -47,12 +47,12 @@ interface Member {
 /** Ports below the kernel's ephemeral range, so that a restarted master finds its ports free. */
 const PORTS = { first: 20_000, count: 10_000 };
 const START_MS = 120_000;
-const WEIGH_MS = 120_000;
+const HEAP_MEASURE_TIMEOUT_MS = 120_000;
 
-export class OwnMasters implements Masters {
+export class SpawnedMasters implements TargetMasters {
   readonly own = this;
-  credentials: Credentials | undefined;
-  readonly #options: OwnMastersOptions;
+  credentials: EmulatorCredentials | undefined;
+  readonly #options: SpawnedMastersOptions;
   readonly #members: readonly Member[];
   readonly #directory: string;
   /** CPU time used by processes that were killed. */
@@ -62,11 +62,11 @@ export class OwnMasters implements Masters {
   #isStopped = false;
 
   /** Starts the masters and resolves once a leader is elected. */
-  static async start(options: OwnMastersOptions, signal: AbortSignal): Promise<OwnMasters> {
+  static async start(options: SpawnedMastersOptions, signal: AbortSignal): Promise<SpawnedMasters> {
     const ports = await findPorts(2 * options.count);
-    const masters = new OwnMasters(options, ports);
+    const masters = new SpawnedMasters(options, ports);
     try {
-      await masters.#found(signal);
+      await masters.#bootstrap(signal);
       return masters;
     } catch (error) {
       await masters.stop();
@@ -74,7 +74,7 @@ export class OwnMasters implements Masters {
     }
   }
 
-  private constructor(options: OwnMastersOptions, ports: readonly number[]) {
+  private constructor(options: SpawnedMastersOptions, ports: readonly number[]) {
     this.#options = options;
     this.#members = Array.from({ length: options.count }, (_, at) => ({
       name: `m${at + 1}`,
@@ -89,14 +89,14 @@ export class OwnMasters implements Masters {
         suggestions: ['--work-dir DIR'],
       });
     }
-    process.once('exit', this.#sweep);
+    process.once('exit', this.#cleanUp);
   }
 
   get addresses(): readonly string[] {
     return this.#members.map(addressOf);
   }
 
-  usage(): Usage {
+  usage(): MasterUsage {
     let cpuSeconds = this.#pastCpuSeconds;
     const memoryBytes: number[] = [];
     for (const member of this.#members) {
@@ -110,23 +110,23 @@ export class OwnMasters implements Masters {
   }
 
   async weighHeap(signal: AbortSignal): Promise<number> {
-    const weigh = async ({ child, name }: Member): Promise<number> => {
+    const measure = async ({ child, name }: Member): Promise<number> => {
       signal.throwIfAborted();
       // Ignore send errors: if the master has exited, the signal is aborted or soon will be.
       child?.send('weigh', () => undefined);
-      const late = sleep(WEIGH_MS, undefined, { ref: false });
+      const late = sleep(HEAP_MEASURE_TIMEOUT_MS, undefined, { ref: false });
       const answer = child && (await Promise.race([once(child, 'message', { signal }), late]).catch(() => undefined));
       signal.throwIfAborted();
       if (answer === undefined)
         throw new MesoError('TIMEOUT', `master ${name} has not told the size of its heap within two minutes`);
       return Number(answer[0]);
     };
-    return Math.max(...(await Promise.all(this.#members.map(weigh))));
+    return Math.max(...(await Promise.all(this.#members.map(measure))));
   }
 
-  async findLeader(signal: AbortSignal): Promise<Leader> {
+  async findLeader(signal: AbortSignal): Promise<LeaderProcess> {
     const client = new OperatorClient({ masters: this.addresses.join(','), access: this.credentials?.operator });
-    const ask = async (): Promise<Leader | undefined> => {
+    const poll = async (): Promise<LeaderProcess | undefined> => {
       const answer = await client.call({ type: 'GET_MASTER' }, { signal }).catch(() => undefined);
       const { id = '', port } = answer?.get_master?.master_info ?? {};
       const member = this.#members.find((one) => one.port === port);
@@ -140,7 +140,7 @@ export class OwnMasters implements Masters {
       );
     };
     try {
-      return await this.#whenAllAreUp(ask, signal);
+      return await this.#whenAllAreUp(poll, signal);
     } finally {
       client.close();
     }
@@ -150,24 +150,24 @@ export class OwnMasters implements Masters {
     this.#isStopped = true;
     const children = this.#members.flatMap(({ child }) => child ?? []);
     await Promise.all(children.filter((child) => child.kill('SIGKILL')).map((child) => once(child, 'exit')));
-    process.off('exit', this.#sweep);
-    this.#sweep();
+    process.off('exit', this.#cleanUp);
+    this.#cleanUp();
   }
 
   /**
    * Kills the masters and deletes their directory. Also runs on exit without `stop`, as after a second signal or a
    * closed output pipe.
    */
-  readonly #sweep = (): void => {
+  readonly #cleanUp = (): void => {
     for (const { child } of this.#members) child?.kill('SIGKILL');
     rmSync(this.#directory, { recursive: true, force: true, maxRetries: 5 });
   };
 
-  async #found(signal: AbortSignal): Promise<void> {
+  async #bootstrap(signal: AbortSignal): Promise<void> {
     const { enrol } = this.#options;
     if (enrol !== undefined) {
-      const authority = createAuthority({ nowMs: systemClock.now().unixMs });
-      writeClusterFile(this.#authorityFile, { authority, authorities: [authority.certificate] });
+      const authority = createCertificateAuthority({ nowMs: systemClock.now().unixMs });
+      writeSecurityFile(this.#authorityFile, { authority, authorities: [authority.certificate] });
     }
     for (const member of this.#members) this.#start(member);
     const { name } = await this.#whenAllAreUp(async () => this.#members[0], signal);
@@ -175,7 +175,7 @@ export class OwnMasters implements Masters {
     await this.findLeader(signal);
   }
 
-  #end(member: Member, how: LeaderEnd): void {
+  #end(member: Member, how: LeaderFailureMode): void {
     const { child } = member;
     if (how === 'stop') {
       child?.kill('SIGSTOP');
@@ -222,7 +222,7 @@ export class OwnMasters implements Masters {
     const onGone = (how: string) => {
       if (member.child !== child || this.#isStopped) return;
       member.child = undefined;
-      this.#failure ??= endOfMaster(name, how, log);
+      this.#failure ??= masterExitError(name, how, log);
       onEnded(this.#failure);
     };
     child.once('error', (error) => onGone(messageOf(error)));
@@ -230,11 +230,11 @@ export class OwnMasters implements Masters {
   }
 
   /** Waits until all masters are ready, then polls the callback until it returns a value. */
-  async #whenAllAreUp<T>(ask: () => Promise<T | undefined>, signal: AbortSignal): Promise<T> {
+  async #whenAllAreUp<T>(poll: () => Promise<T | undefined>, signal: AbortSignal): Promise<T> {
     for (const endMs = performance.now() + START_MS; performance.now() < endMs; await sleep(50)) {
       if (this.#failure !== undefined) throw this.#failure;
       signal.throwIfAborted();
-      const answer = this.#members.every((member) => existsSync(this.#readyFile(member))) ? await ask() : undefined;
+      const answer = this.#members.every((member) => existsSync(this.#readyFile(member))) ? await poll() : undefined;
       if (answer !== undefined) return answer;
     }
     throw new MesoError('NO_LEADER', 'none of the masters has led within two minutes');
@@ -266,29 +266,29 @@ async function findPorts(count: number): Promise<number[]> {
 /** Returns the usage of a process, or undefined if it has exited. */
 function findUsage(pid: number | undefined): ProcessUsage | undefined {
   try {
-    return pid === undefined ? undefined : usageOf(pid);
+    return pid === undefined ? undefined : readProcessUsage(pid);
   } catch {
     return undefined;
   }
 }
 
 const WRONG_FLAGS = 'status 2';
-const LAST_WORDS_BYTES = 64 * 1024;
+const LOG_TAIL_BYTES = 64 * 1024;
 
-function endOfMaster(name: string, how: string, log: string): MesoError {
-  const words = readTail(log);
-  if (words.includes('heap out of memory'))
+function masterExitError(name: string, how: string, log: string): MesoError {
+  const logTail = readTail(log);
+  if (logTail.includes('heap out of memory'))
     return new MesoError('OVERLOADED', `master ${name} has run out of memory`, {
       suggestions: ['NODE_OPTIONS=--max-old-space-size=16384 mesoctl emulate ...'],
     });
-  const last = words.trim().split('\n').slice(-5).join('\n');
+  const last = logTail.trim().split('\n').slice(-5).join('\n');
   return new MesoError(how === WRONG_FLAGS ? 'BAD_INPUT' : 'INTERNAL', `master ${name} has ended (${how}):\n${last}`);
 }
 
 function readTail(path: string): string {
   const file = openSync(path, 'r');
   try {
-    const tail = Buffer.alloc(LAST_WORDS_BYTES);
+    const tail = Buffer.alloc(LOG_TAIL_BYTES);
     const read = readSync(file, tail, 0, tail.length, Math.max(0, fstatSync(file).size - tail.length));
     return tail.toString('utf8', 0, read);
   } finally {

@@ -3,28 +3,28 @@
  * at each one.
  */
 import { isRejection } from '../../base/rejection.js';
-import { accessTo } from '../../client/access.js';
+import { accessForRole } from '../../client/access.js';
 import { readBody, sendRequest } from '../../client/http-request.js';
 import { parseAddress } from '../../net/address.js';
-import type { Masters } from './masters.js';
+import type { TargetMasters } from './masters.js';
 
 /** The longest GC pause and event-loop lag. Each is undefined if no leader reported it. */
-export interface Pauses {
+export interface LeaderPauses {
   readonly collectorMs?: number | undefined;
   readonly eventLoopMs?: number | undefined;
   /** True if a scrape failed, possibly because of an even longer pause. */
   readonly hasGap?: boolean | undefined;
 }
 
-const PATIENCE_MS = 10_000;
+const SCRAPE_TIMEOUT_MS = 10_000;
 const MAX_BYTES = 256 * 1024 ** 2;
 
 /**
  * Returns the leader's pauses since the last scrape. Scrapes all masters so that the next leader is already measuring,
  * but waits only for the leader.
  */
-export function readPauses({ addresses, credentials }: Masters): Promise<Pauses> {
-  const ofLeader = async (address: string): Promise<Pauses> => {
+export function readPauses({ addresses, credentials }: TargetMasters): Promise<LeaderPauses> {
+  const ofLeader = async (address: string): Promise<LeaderPauses> => {
     const text = await scrape(address, credentials);
     if (valueIn(text, 'mesoctl_master_is_leader') !== 1) throw new Error(`${address} does not lead`);
     const ms = (name: string) => {
@@ -36,24 +36,24 @@ export function readPauses({ addresses, credentials }: Masters): Promise<Pauses>
   return Promise.any(addresses.map(ofLeader)).catch(() => ({ hasGap: true }));
 }
 
-export function longerPauses(one: Pauses, other: Pauses): Pauses {
+export function maxPauses(one: LeaderPauses, other: LeaderPauses): LeaderPauses {
   const longer = (kind: 'collectorMs' | 'eventLoopMs') =>
     one[kind] === undefined ? other[kind] : Math.max(one[kind], other[kind] ?? 0);
   return { collectorMs: longer('collectorMs'), eventLoopMs: longer('eventLoopMs'), hasGap: one.hasGap ?? other.hasGap };
 }
 
-async function scrape(master: string, credentials: Masters['credentials']): Promise<string> {
+async function scrape(master: string, credentials: TargetMasters['credentials']): Promise<string> {
   const address = parseAddress(master);
   if (isRejection(address)) throw new Error(address.message);
   const response = await sendRequest({
     address,
     path: '/metrics',
     headers: {},
-    access: accessTo('master', credentials?.operator),
-    connectTimeoutMs: PATIENCE_MS,
-    responseTimeoutMs: PATIENCE_MS,
+    access: accessForRole('master', credentials?.operator),
+    connectTimeoutMs: SCRAPE_TIMEOUT_MS,
+    responseTimeoutMs: SCRAPE_TIMEOUT_MS,
   });
-  return (await readBody(response, { maxBytes: MAX_BYTES, timeoutMs: PATIENCE_MS })).toString('utf8');
+  return (await readBody(response, { maxBytes: MAX_BYTES, timeoutMs: SCRAPE_TIMEOUT_MS })).toString('utf8');
 }
 
 /** Returns the value of an unlabelled metric in Prometheus text. */

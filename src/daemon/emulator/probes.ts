@@ -3,11 +3,11 @@
  * framework subscribes, launches one task on its first offer and waits for it to finish. The delay is the total time
  * minus the task's duration.
  */
-import { Durations, type Outstanding } from './durations.js';
+import { DurationHistogram, type UnfinishedDurations } from './durations.js';
 import { EmulatedFrameworks, type EmulatedFrameworksOptions } from './emulated-frameworks.js';
 import { Workload } from './workload.js';
 
-export interface ProbesOptions extends Omit<EmulatedFrameworksOptions, 'count' | 'name' | 'onOffers'> {
+export interface LatencyProbesOptions extends Omit<EmulatedFrameworksOptions, 'count' | 'name' | 'onOffers'> {
   readonly count: number;
   /** Duration of each probe's task. */
   readonly lengthMs: number;
@@ -15,18 +15,18 @@ export interface ProbesOptions extends Omit<EmulatedFrameworksOptions, 'count' |
 
 const EVERY_MS = 500;
 
-export class Probes {
-  readonly delays = new Durations();
-  readonly #options: ProbesOptions;
+export class LatencyProbes {
+  readonly delays = new DurationHistogram();
+  readonly #options: LatencyProbesOptions;
   /** Running probes, with the time at which each would finish without any delay. */
-  readonly #underWay = new Map<EmulatedFrameworks, number>();
+  readonly #inFlight = new Map<EmulatedFrameworks, number>();
   readonly #timer: NodeJS.Timeout;
   #begun = 0;
   /** Sum of the cluster's running task counts at the start of each probe. */
   #runningSum = 0;
 
   /** `options.workload` is the background workload of the other frameworks. */
-  constructor(options: ProbesOptions) {
+  constructor(options: LatencyProbesOptions) {
     this.#options = options;
     this.#timer = setInterval(() => this.#begin(), EVERY_MS);
   }
@@ -45,21 +45,21 @@ export class Probes {
   }
 
   /** Returns the number of probes that should have finished by now, and their longest delay. */
-  overdue(): Outstanding {
+  overdue(): UnfinishedDurations {
     const nowMs = this.#options.clock.now().monotonicMs;
-    const delays = new Durations();
-    for (const dueMs of this.#underWay.values()) if (nowMs > dueMs) delays.add(nowMs - dueMs);
+    const delays = new DurationHistogram();
+    for (const dueMs of this.#inFlight.values()) if (nowMs > dueMs) delays.add(nowMs - dueMs);
     return delays.outstanding();
   }
 
   async close(how: { readonly leaves: boolean }): Promise<void> {
     clearInterval(this.#timer);
-    await Promise.all([...this.#underWay.keys()].map((probe) => probe.close(how)));
+    await Promise.all([...this.#inFlight.keys()].map((probe) => probe.close(how)));
   }
 
   #begin(): void {
     const { clock, count, lengthMs, workload: others } = this.#options;
-    if (others.started < 2 * others.options.slots || this.delays.count + this.#underWay.size >= count) return;
+    if (others.started < 2 * others.options.slots || this.delays.count + this.#inFlight.size >= count) return;
     this.#runningSum += others.running;
     const dueMs = clock.now().monotonicMs + lengthMs;
     const one = { tasks: 1, tasksPerFramework: 1, rate: undefined, lengthMs: () => lengthMs };
@@ -70,7 +70,7 @@ export class Probes {
       others.started += workload.lost;
       others.lost += workload.lost;
       others.twice += workload.twice;
-      this.#underWay.delete(probe);
+      this.#inFlight.delete(probe);
       void probe.close({ leaves: true });
     });
     const name = `probe-${++this.#begun}`;
@@ -80,6 +80,6 @@ export class Probes {
       name: () => name,
       workload,
     });
-    this.#underWay.set(probe, dueMs);
+    this.#inFlight.set(probe, dueMs);
   }
 }

@@ -11,7 +11,7 @@ export interface ProcessUsage {
 const TICKS_PER_SECOND = 100;
 
 /** Returns the usage of a process. Throws if it has exited. */
-export function usageOf(pid: number): ProcessUsage {
+export function readProcessUsage(pid: number): ProcessUsage {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   const status = readFileSync(`/proc/${pid}/status`, 'utf8');

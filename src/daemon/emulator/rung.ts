@@ -5,33 +5,33 @@
 import { MesoError } from '../../base/error.js';
 import { formatCounted } from '../../base/text/format.js';
 import {
-  countChangesOfLeader,
+  countLeaderChanges,
   countRegistered,
   EmulatedAgents,
   type EmulatedAgentsOptions,
-  untilJoined,
+  waitForAgentsToJoin,
 } from './emulated-agents.js';
-import { EmulatedFrameworks, type EmulatedFrameworksOptions, nameOf } from './emulated-frameworks.js';
+import { EmulatedFrameworks, type EmulatedFrameworksOptions, emulatedFrameworkName } from './emulated-frameworks.js';
 import type { EmulationOptions } from './emulation.js';
-import type { MasterProcesses, Masters } from './masters.js';
-import { longerPauses, type Pauses, readPauses } from './pauses.js';
+import type { MasterProcesses, TargetMasters } from './masters.js';
+import { maxPauses, type LeaderPauses, readPauses } from './pauses.js';
 import { ownTrafficBytes } from './process-usage.js';
-import { Vigil } from './vigil.js';
+import { ProgressWatchdog } from './vigil.js';
 import { Workload } from './workload.js';
 
-export interface RungOptions extends Pick<EmulationOptions, 'clock' | 'frameworks' | 'signal' | 'workload'> {
+export interface ScaleStepOptions extends Pick<EmulationOptions, 'clock' | 'frameworks' | 'signal' | 'workload'> {
   readonly agents: Omit<EmulatedAgentsOptions, 'clock' | 'masters' | 'onFailed'>;
-  readonly masters: Masters & { readonly own: MasterProcesses };
+  readonly masters: TargetMasters & { readonly own: MasterProcesses };
   /** How long to measure the full cluster while it is idle. */
   readonly restMs: number;
-  onStep(step: Step): void;
+  onStep(step: MeasurementPhase): void;
 }
 
-export type Kind = 'agent' | 'task' | 'update' | 'framework' | 'role';
-export type Step = Kind | 'rest';
+export type MeasuredObjectKind = 'agent' | 'task' | 'update' | 'framework' | 'role';
+export type MeasurementPhase = MeasuredObjectKind | 'rest';
 
 /** Total cost of the objects added in one phase. */
-export interface Cost {
+export interface PhaseCost {
   readonly count: number;
   readonly ms: number;
   /** CPU time of all masters. */
@@ -42,12 +42,12 @@ export interface Cost {
   readonly trafficBytes: number;
 }
 
-export interface RungResult {
-  readonly costs: Readonly<Record<Step, Cost>>;
+export interface ScaleStepResult {
+  readonly costs: Readonly<Record<MeasurementPhase, PhaseCost>>;
   /** Peak resident memory of the largest master. `heapBytes` is its final live heap. */
   readonly memoryBytes: number;
   readonly heapBytes: number;
-  readonly pauses: Pauses;
+  readonly pauses: LeaderPauses;
 }
 
 /** These counts are large enough to measure with a CPU time resolution of 10 ms. */
@@ -55,46 +55,46 @@ const UPDATES = 50_000;
 const FRAMEWORKS = 200;
 const ROLES = 1_000;
 /** Time allowed for the allocation runs that new frameworks trigger. */
-const AFTERMATH_MS = 2_000;
+const ALLOCATION_WAIT_MS = 2_000;
 
-export class Rung {
-  readonly #options: RungOptions;
-  readonly #vigil: Vigil;
+export class ScaleStep {
+  readonly #options: ScaleStepOptions;
+  readonly #watchdog: ProgressWatchdog;
   /** Workload of the first group of frameworks, which fills the cluster. */
   readonly #workload: Workload;
   readonly #groups: EmulatedFrameworks[] = [];
   #agents: EmulatedAgents | undefined;
   #heapBytes = 0;
-  #pauses: Pauses = {};
+  #pauses: LeaderPauses = {};
 
   /** Runs all phases. Rejects on failure, or with the abort reason of the signal. */
-  static async run(options: RungOptions): Promise<RungResult> {
-    const rung = new Rung(options);
+  static async run(options: ScaleStepOptions): Promise<ScaleStepResult> {
+    const scaleStep = new ScaleStep(options);
     try {
-      return await rung.#run();
+      return await scaleStep.#run();
     } finally {
-      await Promise.all(rung.#groups.map((group) => group.close({ leaves: false })));
-      await rung.#agents?.close({ leaves: false });
+      await Promise.all(scaleStep.#groups.map((group) => group.close({ leaves: false })));
+      await scaleStep.#agents?.close({ leaves: false });
     }
   }
 
-  private constructor(options: RungOptions) {
+  private constructor(options: ScaleStepOptions) {
     this.#options = options;
-    this.#vigil = new Vigil(options.clock, options.signal);
+    this.#watchdog = new ProgressWatchdog(options.clock, options.signal);
     this.#workload = new Workload({ ...options.workload, tasks: options.workload.slots });
   }
 
-  async #run(): Promise<RungResult> {
+  async #run(): Promise<ScaleStepResult> {
     const { agents, masters, restMs, workload } = this.#options;
     const updates = Math.min(UPDATES, workload.slots);
     const roles = Array.from({ length: ROLES }, (_, at) => `more-${at + 1}`);
-    await this.#weigh();
+    await this.#sampleHeap();
     const costs = {
       agent: await this.#measure('agent', agents.count, () => this.#join()),
       task: await this.#measure('task', workload.slots, () => this.#fill()),
-      rest: await this.#measure('rest', 1, () => this.#vigil.pause(restMs)),
+      rest: await this.#measure('rest', 1, () => this.#watchdog.pause(restMs)),
       update: await this.#measure('update', updates, () => this.#update(updates)),
-      framework: await this.#measure('framework', FRAMEWORKS, () => this.#subscribe(FRAMEWORKS, [nameOf(0)])),
+      framework: await this.#measure('framework', FRAMEWORKS, () => this.#subscribe(FRAMEWORKS, [emulatedFrameworkName(0)])),
       role: await this.#measure('role', ROLES, () => this.#subscribe(1, roles)),
     };
     this.#audit();
@@ -111,22 +111,22 @@ export class Rung {
     const gone = this.#workload.options.slots - running;
     if (gone > 0) throw new MesoError('OVERLOADED', `the masters have lost ${formatCounted(gone, 'task')}`);
     if (twice > 0) throw new MesoError('OVERLOADED', `${formatCounted(twice, 'task')} ran twice`);
-    if (countChangesOfLeader(this.#agents?.registered ?? new Map()) > 0)
+    if (countLeaderChanges(this.#agents?.registered ?? new Map()) > 0)
       throw new MesoError('OVERLOADED', 'the masters have changed their leader');
   }
 
   /** Runs one phase and returns its cost, excluding metric scrapes and heap measurement. */
-  async #measure(step: Step, count: number, add: () => Promise<unknown>): Promise<Cost> {
+  async #measure(step: MeasurementPhase, count: number, add: () => Promise<unknown>): Promise<PhaseCost> {
     const { masters, onStep, signal } = this.#options;
-    const read = () => ({ ...masters.own.usage(), ms: this.#vigil.nowMs, trafficBytes: ownTrafficBytes() });
+    const read = () => ({ ...masters.own.usage(), ms: this.#watchdog.nowMs, trafficBytes: ownTrafficBytes() });
     onStep(step);
     await readPauses(masters);
     const before = { ...read(), heapBytes: this.#heapBytes };
     await add();
     signal.throwIfAborted();
     const after = read();
-    this.#pauses = longerPauses(this.#pauses, await readPauses(masters));
-    await this.#weigh();
+    this.#pauses = maxPauses(this.#pauses, await readPauses(masters));
+    await this.#sampleHeap();
     return {
       count,
       ms: after.ms - before.ms,
@@ -141,40 +141,40 @@ export class Rung {
    * sweeping and it catches up on pings. That costs more than 200 frameworks, and grows with the cluster like the
    * measurement itself.
    */
-  async #weigh(): Promise<void> {
+  async #sampleHeap(): Promise<void> {
     const { masters, signal } = this.#options;
-    const fromMs = this.#vigil.nowMs;
+    const fromMs = this.#watchdog.nowMs;
     this.#heapBytes = await masters.own.weighHeap(signal);
-    await this.#vigil.pause(this.#vigil.nowMs - fromMs);
+    await this.#watchdog.pause(this.#watchdog.nowMs - fromMs);
     signal.throwIfAborted();
   }
 
   async #join(): Promise<void> {
     const { agents, clock, masters } = this.#options;
-    this.#agents = new EmulatedAgents({ ...agents, masters, clock, onFailed: this.#vigil.fail });
+    this.#agents = new EmulatedAgents({ ...agents, masters, clock, onFailed: this.#watchdog.fail });
     const { registered } = this.#agents;
-    await untilJoined(this.#vigil, agents.count, () => countRegistered(registered));
+    await waitForAgentsToJoin(this.#watchdog, agents.count, () => countRegistered(registered));
   }
 
   async #fill(): Promise<void> {
     const workload = this.#workload;
     this.#addFrameworks({ count: this.#options.frameworks.count, workload });
     const isFull = () => workload.isDone && this.#agents?.unacknowledged === 0;
-    await this.#vigil.until(isFull, () => ({ count: workload.started, what: 'tasks have started' }));
+    await this.#watchdog.until(isFull, () => ({ count: workload.started, what: 'tasks have started' }));
   }
 
   /** Sends another TASK_RUNNING update for `count` tasks, as a health change would. */
   async #update(count: number): Promise<void> {
     const { inFlight } = this.#options.workload;
-    const onTheirWay = () => this.#agents?.unacknowledged ?? 0;
+    const pendingUpdates = () => this.#agents?.unacknowledged ?? 0;
     let sent = 0;
-    const headway = () => ({ count: sent - onTheirWay(), what: 'updates are acknowledged' });
+    const progress = () => ({ count: sent - pendingUpdates(), what: 'updates are acknowledged' });
     for (const task of this.#agents?.tasks() ?? []) {
-      if (onTheirWay() >= inFlight && !(await this.#vigil.until(() => onTheirWay() < inFlight, headway))) return;
+      if (pendingUpdates() >= inFlight && !(await this.#watchdog.until(() => pendingUpdates() < inFlight, progress))) return;
       task.agent.report(task, 'TASK_RUNNING');
       if (++sent === count) break;
     }
-    await this.#vigil.until(() => onTheirWay() === 0, headway);
+    await this.#watchdog.until(() => pendingUpdates() === 0, progress);
   }
 
   /** Subscribes frameworks that want offers but get none, because the cluster is full. */
@@ -182,13 +182,13 @@ export class Rung {
     const workload = new Workload({ ...this.#options.workload, tasks: 0 });
     const group = this.#addFrameworks({ count, roles, workload, name: (at) => `more-${at + 1}` });
     const subscribed = () => ({ count: group.countSubscribed(), what: 'frameworks have subscribed' });
-    await this.#vigil.until(() => subscribed().count === count, subscribed);
-    await this.#vigil.pause(AFTERMATH_MS);
+    await this.#watchdog.until(() => subscribed().count === count, subscribed);
+    await this.#watchdog.pause(ALLOCATION_WAIT_MS);
   }
 
   #addFrameworks(own: Pick<EmulatedFrameworksOptions, 'count' | 'name' | 'roles' | 'workload'>): EmulatedFrameworks {
     const { clock, frameworks, masters } = this.#options;
-    const group = new EmulatedFrameworks({ ...frameworks, masters, clock, onFailed: this.#vigil.fail, ...own });
+    const group = new EmulatedFrameworks({ ...frameworks, masters, clock, onFailed: this.#watchdog.fail, ...own });
     this.#groups.push(group);
     return group;
   }

@@ -11,9 +11,9 @@ interface Launch {
 }
 
 /** States of one framework's tasks according to the agents, by task id. */
-export type HeldTasks = ReadonlyMap<string, mesos.TaskState>;
+export type AgentTaskStates = ReadonlyMap<string, mesos.TaskState>;
 
-export class TaskBook {
+export class EmulatedTaskTracker {
   readonly #workload: Workload;
   /** Unconfirmed launches by task id, oldest first. */
   readonly #launches = new Map<string, Launch>();
@@ -34,7 +34,7 @@ export class TaskBook {
     const { agent_id, state, task_id, uuid } = status;
     const id = task_id.value;
     const launch = this.#launches.get(id);
-    const outcome = launch && this.#answer(id, launch, state, nowMs);
+    const outcome = launch && this.#resolveLaunch(id, launch, state, nowMs);
     // An update without a UUID comes from the master, not from an agent.
     if (state === 'TASK_RUNNING' && uuid !== undefined && this.#running.get(id)?.value !== agent_id?.value)
       this.#ranTwice(id);
@@ -43,10 +43,10 @@ export class TaskBook {
   }
 
   /** Returns unconfirmed launches from before `ms`, oldest first. */
-  launchedBefore(ms: number, most: number): { task_id: mesos.TaskID; agent_id: mesos.AgentID }[] {
+  launchedBefore(ms: number, limit: number): { task_id: mesos.TaskID; agent_id: mesos.AgentID }[] {
     const tasks = [];
     for (const [value, { agent_id, atMs }] of this.#launches) {
-      if (atMs >= ms || tasks.length === most) break;
+      if (atMs >= ms || tasks.length === limit) break;
       tasks.push({ task_id: { value }, agent_id });
     }
     return tasks;
@@ -56,7 +56,7 @@ export class TaskBook {
    * Compares with the agents' tasks at the end of the run. A running task that no agent has is lost, because agents
    * keep a task until its terminal update is acknowledged.
    */
-  audit(held: HeldTasks, nowMs: number): void {
+  audit(held: AgentTaskStates, nowMs: number): void {
     for (const id of this.#running.keys())
       if (!held.has(id) && this.#running.delete(id)) this.#workload.onEnd({ state: 'TASK_LOST' });
     for (const [id, state] of held)
@@ -64,7 +64,7 @@ export class TaskBook {
     for (const { atMs } of this.#launches.values()) this.#workload.unansweredTimes.add(nowMs - atMs);
   }
 
-  #answer(id: string, launch: Launch, state: mesos.TaskState, nowMs: number): 'started' | 'dropped' | undefined {
+  #resolveLaunch(id: string, launch: Launch, state: mesos.TaskState, nowMs: number): 'started' | 'dropped' | undefined {
     launch.hasBegun ||= state === 'TASK_STARTING';
     if (state !== 'TASK_RUNNING' && !isTerminal(state)) return undefined;
     const hasRun = state === 'TASK_RUNNING' || state === 'TASK_FINISHED';

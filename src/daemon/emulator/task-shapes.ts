@@ -4,13 +4,13 @@
  */
 import type * as mesos from '../../wire/gen/mesos.js';
 import { sameMessage } from '../master/core/model/equality.js';
-import type { TaskShape } from './emulated-agent.js';
+import type { SharedTaskFields } from './emulated-agent.js';
 
-export class TaskShapes {
+export class TaskFieldCache {
   /** The shared fields of the most recent task, by role. */
-  readonly #last = new Map<string | undefined, TaskShape>();
+  readonly #last = new Map<string | undefined, SharedTaskFields>();
 
-  of({ labels, name, resources }: mesos.TaskInfo): TaskShape {
+  of({ labels, name, resources }: mesos.TaskInfo): SharedTaskFields {
     const role = resources?.[0]?.allocation_info?.role;
     const last = this.#last.get(role);
     if (last?.name === name && sameMessage(last.resources, resources) && sameMessage(last.labels, labels)) return last;

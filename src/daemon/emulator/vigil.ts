@@ -5,7 +5,7 @@ import { MesoError } from '../../base/error.js';
 import { formatAge, formatCount } from '../../base/text/format.js';
 
 /** A progress counter and its label, as in `12 agents have joined`. */
-export interface Headway {
+export interface WaitProgress {
   readonly count: number;
   readonly what: string;
   /** Additional time for which the count may legitimately stay unchanged. */
@@ -16,7 +16,7 @@ const POLL_MS = 10;
 /** A wait fails after this long without progress. */
 const STALL_MS = 120_000;
 
-export class Vigil {
+export class ProgressWatchdog {
   readonly #clock: Clock;
   readonly #signal: AbortSignal;
   readonly #failed = new AbortController();
@@ -46,11 +46,11 @@ export class Vigil {
    * Polls until the condition holds. Resolves to false if the run finishes first, and throws TIMEOUT if progress
    * stalls.
    */
-  async until(holds: () => boolean, headway?: () => Headway | undefined): Promise<boolean> {
-    let last = { count: headway?.()?.count, sinceMs: this.nowMs };
+  async until(holds: () => boolean, progress?: () => WaitProgress | undefined): Promise<boolean> {
+    let last = { count: progress?.()?.count, sinceMs: this.nowMs };
     while (!this.isOver) {
       if (holds()) return true;
-      const now = headway?.();
+      const now = progress?.();
       const stillMs = this.nowMs - last.sinceMs;
       if (now?.count !== last.count) last = { count: now?.count, sinceMs: this.nowMs };
       else if (now !== undefined && stillMs > STALL_MS + (now.restMs ?? 0))
@@ -64,8 +64,8 @@ export class Vigil {
   }
 
   /** Sleeps for `ms`. Resolves to false if the run finishes first. */
-  pause(ms: number, headway?: () => Headway | undefined): Promise<boolean> {
+  pause(ms: number, progress?: () => WaitProgress | undefined): Promise<boolean> {
     const endMs = this.nowMs + ms;
-    return this.until(() => this.nowMs >= endMs, headway);
+    return this.until(() => this.nowMs >= endMs, progress);
   }
 }

@@ -1,7 +1,7 @@
 /** The workload shared by the emulated frameworks: task definition, launch rate limits and outcome counters. */
 import type { ScalarName } from '../../client/offer-room.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { Durations, type Outstanding, type Quantiles } from './durations.js';
+import { DurationHistogram, type UnfinishedDurations, type Quantiles } from './durations.js';
 
 export interface WorkloadOptions {
   /** Resources per task, in thousandths. */
@@ -28,10 +28,10 @@ export interface WorkloadOptions {
 }
 
 /** A snapshot of the task outcome counters and launch latencies. */
-export interface Tally
+export interface WorkloadTally
   extends Readonly<Pick<Workload, 'drained' | 'dropped' | 'finished' | 'lost' | 'running' | 'started' | 'twice'>> {
   readonly launchTimes: Quantiles;
-  readonly unanswered: Outstanding;
+  readonly unanswered: UnfinishedDurations;
 }
 
 /** Burst allowance of the rate limit: how far launches may catch up after a pause, or run ahead to fill an offer. */
@@ -39,9 +39,9 @@ const SLACK_MS = 1_000;
 
 export class Workload {
   /** Latencies from ACCEPT to TASK_RUNNING. */
-  readonly launchTimes = new Durations();
+  readonly launchTimes = new DurationHistogram();
   /** Ages of the launches that were still unconfirmed at the final audit. */
-  readonly unansweredTimes = new Durations();
+  readonly unansweredTimes = new DurationHistogram();
   /** Tasks launched but not yet seen running. */
   underWay = 0;
   /** Total number of tasks seen running. */
@@ -74,7 +74,7 @@ export class Workload {
     return this.started >= (this.options.tasks ?? Number.POSITIVE_INFINITY);
   }
 
-  tally(): Tally {
+  tally(): WorkloadTally {
     const { drained, dropped, finished, launchTimes, lost, running, started, twice, unansweredTimes } = this;
     const times = { launchTimes: launchTimes.quantiles(), unanswered: unansweredTimes.outstanding() };
     return { started, running, finished, drained, dropped, lost, twice, ...times };
@@ -84,7 +84,7 @@ export class Workload {
    * Whether another task may be launched. `isFilling` relaxes the limits for an offer that is already being used,
    * because its remainder would only return at the next allocation.
    */
-  hasRoom(nowMs: number, { isFilling = false } = {}): boolean {
+  canLaunch(nowMs: number, { isFilling = false } = {}): boolean {
     const { inFlight, tasks = Number.POSITIVE_INFINITY } = this.options;
     if (this.started + this.underWay >= tasks) return false;
     return isFilling ? nowMs + SLACK_MS > this.#dueMs : this.underWay < inFlight && nowMs >= this.#dueMs;

@@ -2,27 +2,27 @@
  * Health, version, flags and metrics endpoints shared by masters and agents, for the v1 and legacy APIs. See
  * docs/protocol.md#older-endpoints.
  */
-import { type Access, atDoor, endpoint, OPEN } from '../../http/access.js';
+import { type RouteAccess, requiresAction, endpointAccess, PUBLIC_ACCESS } from '../../http/access.js';
 import { TEXT_PLAIN } from '../../http/exchange.js';
 import type { Router } from '../../http/router.js';
 import type { Caller } from '../../security/caller.js';
 import type * as agent from '../../wire/gen/agent.js';
 import type * as master from '../../wire/gen/master.js';
-import { handleScrape, type ScrapedSite } from '../metrics/scrape.js';
-import { type Metric, writeSnapshot } from '../metrics/snapshot.js';
+import { handleScrape, type ScrapeContext } from '../metrics/scrape.js';
+import { type Metric, serializeMetricsSnapshot } from '../metrics/snapshot.js';
 import { collectSystemMetrics } from '../metrics/system-metrics.js';
 import { integer, type JsonObject, stringifyLegacy } from './legacy-json.js';
 import { versionInfo, versionJson } from './version.js';
 
-interface DaemonSite extends ScrapedSite {
-  readonly config: ScrapedSite['config'] & { readonly flags: Readonly<Record<string, string>> };
+interface DaemonHandlerContext extends ScrapeContext {
+  readonly config: ScrapeContext['config'] & { readonly flags: Readonly<Record<string, string>> };
   /** Returns all metrics of `/metrics/snapshot`. */
   metrics(): Iterable<Metric>;
 }
 
 /** Handles the v1 calls that both daemons share. Returns undefined for any other call type. */
 export function describeDaemon(
-  site: DaemonSite,
+  context: DaemonHandlerContext,
   type: master.Call_Type | agent.Call_Type | undefined,
 ): (master.Response & agent.Response) | undefined {
   switch (type) {
@@ -31,26 +31,26 @@ export function describeDaemon(
     case 'GET_FLAGS':
       return {
         type,
-        get_flags: { flags: Object.entries(site.config.flags).map(([name, value]) => ({ name, value })) },
+        get_flags: { flags: Object.entries(context.config.flags).map(([name, value]) => ({ name, value })) },
       };
     case 'GET_VERSION':
-      return { type, get_version: { version_info: versionInfo(site.productVersion) } };
+      return { type, get_version: { version_info: versionInfo(context.productVersion) } };
     case 'GET_METRICS':
-      return { type, get_metrics: { metrics: Array.from(site.metrics(), ([name, value]) => ({ name, value })) } };
+      return { type, get_metrics: { metrics: Array.from(context.metrics(), ([name, value]) => ({ name, value })) } };
     default:
       return undefined;
   }
 }
 
-/** Registers the shared routes. `siteFor` returns a context with only the metrics that a caller may see. */
+/** Registers the shared routes. `contextFor` returns a context with only the metrics that a caller may see. */
 export function addDaemonRoutes(
   router: Router,
-  site: DaemonSite,
-  siteFor: (caller: Caller) => DaemonSite = () => site,
+  context: DaemonHandlerContext,
+  contextFor: (caller: Caller) => DaemonHandlerContext = () => context,
 ): void {
-  const documents: Readonly<Record<string, readonly [access: Access, write: () => string]>> = {
-    '/version': [OPEN, () => versionJson(site.productVersion)],
-    '/flags': [{ realm: 'readonly', need: atDoor('view_flags') }, () => JSON.stringify({ flags: site.config.flags })],
+  const documents: Readonly<Record<string, readonly [access: RouteAccess, write: () => string]>> = {
+    '/version': [PUBLIC_ACCESS, () => versionJson(context.productVersion)],
+    '/flags': [{ realm: 'readonly', need: requiresAction('view_flags') }, () => JSON.stringify({ flags: context.config.flags })],
   };
   for (const [path, [access, write]] of Object.entries(documents))
     router.add(path, {
@@ -59,18 +59,18 @@ export function addDaemonRoutes(
       access,
       handle: (exchange) => exchange.sendJson(write()),
     });
-  const metrics = endpoint('/metrics/snapshot');
+  const metrics = endpointAccess('/metrics/snapshot');
   router.add('/metrics/snapshot', {
     methods: ['GET', 'POST'],
     methodCheck: 'none',
     access: metrics,
-    handle: async (exchange) => exchange.sendJson(await writeSnapshot(siteFor(exchange.caller).metrics())),
+    handle: async (exchange) => exchange.sendJson(await serializeMetricsSnapshot(contextFor(exchange.caller).metrics())),
   });
   router.add('/metrics', {
     methods: ['GET'],
     isExact: true,
     access: metrics,
-    handle: (exchange) => handleScrape(siteFor(exchange.caller), exchange),
+    handle: (exchange) => handleScrape(contextFor(exchange.caller), exchange),
   });
   router.add('/system/stats.json', {
     methods: ['GET', 'POST'],
@@ -87,7 +87,7 @@ export function addDaemonRoutes(
   router.add('/health', {
     methods: ['GET', 'POST'],
     methodCheck: 'none',
-    access: OPEN,
+    access: PUBLIC_ACCESS,
     handle: (exchange) => exchange.send({ status: 200 }),
   });
 }

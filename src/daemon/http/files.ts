@@ -4,11 +4,11 @@
  */
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import type { Logger } from '../../base/system/logger.js';
-import { type Access, endpoint } from '../../http/access.js';
+import { type RouteAccess, endpointAccess } from '../../http/access.js';
 import type { Exchange } from '../../http/exchange.js';
 import type { Router } from '../../http/router.js';
 import { SCHEDULER_STREAM_LIMITS, type StreamWriter } from '../../http/stream-writer.js';
-import type { FileAccess, FileJudge, SandboxFiles } from '../../runtime/sandbox/files.js';
+import type { FileAccess, FileAuthorizer, SandboxFiles } from '../../runtime/sandbox/files.js';
 import {
   downloadDisposition,
   downloadMediaType,
@@ -24,17 +24,17 @@ import type { DaemonConfig } from '../config/daemon-config.js';
  * The files that a daemon serves. `judge` returns the access check for a request, or undefined if all files are
  * visible.
  */
-export interface ShownFiles {
+export interface ServedFiles {
   readonly files: SandboxFiles;
-  judge?(exchange: Exchange): FileJudge | undefined;
+  judge?(exchange: Exchange): FileAuthorizer | undefined;
 }
 
-type FileHandler = (shown: ShownFiles, exchange: Exchange, path: string) => void | Promise<void>;
+type FileHandler = (served: ServedFiles, exchange: Exchange, path: string) => void | Promise<void>;
 
 const HANDLERS: Readonly<Record<string, FileHandler>> = { browse, read, download };
 
 /** Serves the file of --external-log-file, if set, at `virtualPath`. */
-export async function showLog(
+export async function serveExternalLog(
   virtualPath: string,
   {
     config: { externalLogFile: path },
@@ -58,7 +58,7 @@ export function wantsPhysicalFiles(exchange: Pick<Exchange, 'header'>): boolean 
 }
 
 /** Handles LIST_FILES and READ_FILE. Returns undefined for any other call. */
-export function answerAboutFiles(
+export function handleFileCall(
   files: SandboxFiles,
   { type, list_files, read_file }: master.Call | agent.Call,
   access?: FileAccess,
@@ -82,7 +82,7 @@ async function readFile(files: SandboxFiles, { path, offset, length }: master.Ca
 /**
  * Registers the `/files` routes. `access` applies to browse, read and download; `/files/debug` has its own permission.
  */
-export function addFileRoutes(router: Router, shown: ShownFiles, access: Access): void {
+export function addFileRoutes(router: Router, served: ServedFiles, access: RouteAccess): void {
   for (const [name, handler] of Object.entries(HANDLERS))
     router.add(`/files/${name}`, {
       methods: ['GET', 'POST'],
@@ -90,26 +90,26 @@ export function addFileRoutes(router: Router, shown: ShownFiles, access: Access)
       access,
       handle(exchange) {
         const path = exchange.query.get('path') ?? '';
-        return path === '' ? exchange.reject(NO_PATH) : handler(shown, exchange, path);
+        return path === '' ? exchange.reject(NO_PATH) : handler(served, exchange, path);
       },
     });
   router.add('/files/debug', {
     methods: ['GET', 'POST'],
     methodCheck: 'none',
-    access: endpoint('/files/debug'),
-    handle: (exchange) => exchange.sendJson(JSON.stringify(Object.fromEntries(shown.files.attachments()))),
+    access: endpointAccess('/files/debug'),
+    handle: (exchange) => exchange.sendJson(JSON.stringify(Object.fromEntries(served.files.attachments()))),
   });
 }
 
 const NO_PATH = reject('invalid', "Expecting 'path=value' in query.\n");
 
-async function browse({ files, judge }: ShownFiles, exchange: Exchange, path: string): Promise<void> {
+async function browse({ files, judge }: ServedFiles, exchange: Exchange, path: string): Promise<void> {
   const infos = await files.list(path, { allows: judge?.(exchange) });
   if (isRejection(infos)) exchange.reject(infos);
   else exchange.sendJson(`[${infos.map(legacyFileJson).join(',')}]`);
 }
 
-async function read({ files, judge }: ShownFiles, exchange: Exchange, path: string): Promise<void> {
+async function read({ files, judge }: ServedFiles, exchange: Exchange, path: string): Promise<void> {
   const offset = parseFilePosition('offset', exchange.query.get('offset') ?? undefined);
   const length = parseFilePosition('length', exchange.query.get('length') ?? undefined);
   if (isRejection(offset)) return exchange.reject(offset);
@@ -120,7 +120,7 @@ async function read({ files, judge }: ShownFiles, exchange: Exchange, path: stri
 }
 
 /** Streams a whole file of any size. The connection is closed if the client stalls. */
-async function download({ files, judge }: ShownFiles, exchange: Exchange, path: string): Promise<void> {
+async function download({ files, judge }: ServedFiles, exchange: Exchange, path: string): Promise<void> {
   const file = await files.download(path, judge?.(exchange));
   if (isRejection(file)) return file.code === 'not-found' ? exchange.refusePath(file.message) : exchange.reject(file);
   const { name, sizeBytes, stream } = file;

@@ -5,8 +5,8 @@
  */
 import { present } from '../../base/assert.js';
 import { isRejection, type Rejection } from '../../base/rejection.js';
-import type { CallNeeds, Realm } from '../../http/access.js';
-import { lineOfCall } from '../../http/audit/auditor.js';
+import type { CallPermissions, Realm } from '../../http/access.js';
+import { auditLineOfCall } from '../../http/audit/auditor.js';
 import type { Exchange } from '../../http/exchange.js';
 import type { Route } from '../../http/router.js';
 import { type MessageFormat, negotiateFormat, parseContentType } from '../../wire/media-type.js';
@@ -15,7 +15,7 @@ import { sendMessage } from './send-message.js';
 
 export interface CallApi<Call extends TypedCall, Response extends object = never> {
   readonly realm: Realm;
-  readonly needs: CallNeeds<NonNullable<Call['type']>>;
+  readonly needs: CallPermissions<NonNullable<Call['type']>>;
   /** The call's message type. It must also be registered in large/decode-worker.ts, which decodes large bodies. */
   readonly call: MessageType<Call>;
   /** The response's message type. Omit it if no response has a body. */
@@ -32,16 +32,16 @@ export interface CallApi<Call extends TypedCall, Response extends object = never
   /** Validates the call and returns it in the form to execute. */
   check(call: Call): Call | Rejection;
   /** Chooses the response format. Defaults to negotiation by the Accept header. */
-  answerFormat?(exchange: Exchange, call: Call): MessageFormat | Rejection;
+  responseFormat?(exchange: Exchange, call: Call): MessageFormat | Rejection;
   /** Executes the call. Returns undefined if the implementation sends the response itself. */
-  answer(received: ReceivedCall<Call>): Answer<Response> | Promise<Answer<Response>>;
+  answer(received: ReceivedCall<Call>): CallApiResult<Response> | Promise<CallApiResult<Response>>;
 }
 
 interface TypedCall {
   readonly type?: string | undefined;
 }
 
-export type Answer<Response> = Response | Rejection | undefined;
+export type CallApiResult<Response> = Response | Rejection | undefined;
 
 export interface ReceivedCall<Call> {
   readonly exchange: Exchange;
@@ -95,9 +95,9 @@ async function receive<Call extends TypedCall>(
   const given = await exchange.calls.decode(exchange.request.socket, bodyFormat, api.call, body);
   const call = isRejection(given) ? given : api.check(given);
   if (isRejection(call)) return call;
-  const format = api.answerFormat?.(exchange, call) ?? negotiateFormat(exchange.header('accept'));
+  const format = api.responseFormat?.(exchange, call) ?? negotiateFormat(exchange.header('accept'));
   if (isRejection(format)) return format;
   const type = (call.type ?? 'UNKNOWN') as NonNullable<Call['type']>;
-  exchange.tellAuditor(() => lineOfCall(type, api.needs[type], call));
+  exchange.tellAuditor(() => auditLineOfCall(type, api.needs[type], call));
   return exchange.refusalAtDoor(api.needs[type], type) ?? { exchange, call, format };
 }

@@ -1,7 +1,7 @@
 /** Tasks and executors as the legacy endpoints of both daemons write them. See docs/protocol.md#older-endpoints. */
 import { Resources } from '../../offers/resources/resources.js';
 import * as mesos from '../../wire/gen/mesos.js';
-import { hideInCommand } from '../../wire/hide-secrets.js';
+import { redactCommandSecrets } from '../../wire/hide-secrets.js';
 import { embedMessage, integer, type JsonObject } from './legacy-json.js';
 import { describeResources } from './legacy-resources.js';
 
@@ -77,7 +77,7 @@ export function describeExecutor(executor: mesos.ExecutorInfo, frameworkId: stri
     executor_id: executor.executor_id.value,
     name: executor.name ?? '',
     framework_id: frameworkId,
-    command: describeCommand(hideInCommand(executor.command ?? {})),
+    command: describeCommand(redactCommandSecrets(executor.command ?? {})),
     resources: describeResources(Resources.of(executor.resources ?? [])),
     ...(executor.resources?.[0]?.allocation_info?.role === undefined
       ? {}

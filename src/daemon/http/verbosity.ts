@@ -6,13 +6,13 @@
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import type { Logger, LogLevel } from '../../base/system/logger.js';
 import { parseDuration } from '../../base/text/duration.js';
-import { timerDelay } from '../../base/timer-delay.js';
-import { endpoint } from '../../http/access.js';
+import { clampTimerDelay } from '../../base/timer-delay.js';
+import { endpointAccess } from '../../http/access.js';
 import { type Exchange, TEXT_PLAIN } from '../../http/exchange.js';
 import type { Router } from '../../http/router.js';
 import type * as agent from '../../wire/gen/agent.js';
 import type * as master from '../../wire/gen/master.js';
-import type { Answer, ReceivedCall } from './handle-call.js';
+import type { CallApiResult, ReceivedCall } from './handle-call.js';
 
 const NS_PER_MS = 1_000_000;
 /** Levels are unsigned 32-bit integers in the v1 API. */
@@ -20,13 +20,13 @@ const MAX_LEVEL = 2 ** 32 - 1;
 
 export class Verbosity {
   readonly #logger: Logger;
-  readonly #usual: LogLevel;
+  readonly #configured: LogLevel;
   #level = 0;
   #revert: NodeJS.Timeout | undefined;
 
-  constructor(logger: Logger, usual: LogLevel) {
+  constructor(logger: Logger, configured: LogLevel) {
     this.#logger = logger;
-    this.#usual = usual;
+    this.#configured = configured;
   }
 
   get level(): number {
@@ -37,22 +37,22 @@ export class Verbosity {
   set(level: number, durationMs: number): void {
     clearTimeout(this.#revert);
     this.#level = level;
-    this.#logger.level = level === 0 ? this.#usual : 'debug';
-    if (level > 0) this.#revert = setTimeout(() => this.set(0, 0), timerDelay(durationMs)).unref();
+    this.#logger.level = level === 0 ? this.#configured : 'debug';
+    if (level > 0) this.#revert = setTimeout(() => this.set(0, 0), clampTimerDelay(durationMs)).unref();
   }
 }
 
 /** Handles GET_LOGGING_LEVEL and SET_LOGGING_LEVEL. */
-export function answerAboutVerbosity(
+export function handleLoggingLevelCall(
   verbosity: Verbosity,
   { call, exchange }: ReceivedCall<master.Call | agent.Call>,
-): Answer<master.Response & agent.Response> {
-  const { set_logging_level: wish } = call;
-  if (call.type !== 'SET_LOGGING_LEVEL' || wish === undefined)
+): CallApiResult<master.Response & agent.Response> {
+  const { set_logging_level: requested } = call;
+  if (call.type !== 'SET_LOGGING_LEVEL' || requested === undefined)
     return { type: 'GET_LOGGING_LEVEL', get_logging_level: { level: verbosity.level } };
-  const durationMs = Number(wish.duration.nanoseconds) / NS_PER_MS;
+  const durationMs = Number(requested.duration.nanoseconds) / NS_PER_MS;
   if (durationMs < 0) return reject('invalid', "'set_logging_level.duration' must not be negative");
-  verbosity.set(wish.level, durationMs);
+  verbosity.set(requested.level, durationMs);
   exchange.send({ status: 200 });
   return undefined;
 }
@@ -63,7 +63,7 @@ export function addVerbosityRoute(router: Router, verbosity: Verbosity): void {
     methods: ['GET', 'POST'],
     methodCheck: 'none',
     getActs: true,
-    access: endpoint('/logging/toggle', 'readwrite'),
+    access: endpointAccess('/logging/toggle', 'readwrite'),
     handle: (exchange) => toggle(verbosity, exchange),
   });
 }
@@ -75,16 +75,16 @@ function toggle(verbosity: Verbosity, exchange: Exchange): void {
     exchange.send({ status: 200, contentType: TEXT_PLAIN, body: `${verbosity.level}\n` });
     return;
   }
-  const wish = readWish(level, duration);
-  if (isRejection(wish)) {
-    exchange.reject(wish);
+  const requested = parseToggleQuery(level, duration);
+  if (isRejection(requested)) {
+    exchange.reject(requested);
     return;
   }
-  verbosity.set(wish.level, wish.durationMs);
+  verbosity.set(requested.level, requested.durationMs);
   exchange.send({ status: 200 });
 }
 
-function readWish(
+function parseToggleQuery(
   level: string | null,
   duration: string | null,
 ): { readonly level: number; readonly durationMs: number } | Rejection {

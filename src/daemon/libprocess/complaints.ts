@@ -4,12 +4,12 @@
  */
 import type { Clock } from '../../base/clock.js';
 import type { Logger } from '../../base/system/logger.js';
-import { Reminder } from '../link/reminder.js';
+import { LogRateLimiter } from '../link/reminder.js';
 
-export class Complaints {
+export class DriverRejectionLog {
   readonly #logger: Logger;
   readonly #clock: Clock;
-  readonly #reminders = new Map<string, Reminder>();
+  readonly #reminders = new Map<string, LogRateLimiter>();
 
   constructor(logger: Logger, clock: Clock) {
     this.#logger = logger;
@@ -18,7 +18,7 @@ export class Complaints {
 
   /** Logs a warning, or at debug level while rate-limited. `message` is the rate limit key and must be a constant. */
   tell(fields: object, message: string): void {
-    const reminder = this.#reminders.get(message) ?? new Reminder(this.#clock);
+    const reminder = this.#reminders.get(message) ?? new LogRateLimiter(this.#clock);
     this.#reminders.set(message, reminder);
     this.#logger[reminder.isDue() ? 'warn' : 'debug'](fields, message);
   }

@@ -1,14 +1,14 @@
 /** HTTP framing of libprocess messages and their responses. Pure. */
 import { STATUS_CODES } from '../../net/listen.js';
-import type { Request } from './request-reader.js';
+import type { LibprocessRequest } from './request-reader.js';
 import type { Upid } from './upid.js';
 
 /** Matches the request line that identifies a connection from a v0 driver. */
-export const FIRST_LINE = /^POST \/[^/\s]+\/mesos\.(?:internal|scheduler)\.\w+ /;
+export const DRIVER_REQUEST_LINE = /^POST \/[^/\s]+\/mesos\.(?:internal|scheduler)\.\w+ /;
 
 const AGENT_PREFIX = 'libprocess/';
 
-export interface Envelope {
+export interface LibprocessEnvelope {
   /** The sender's claimed UPID, not yet validated. */
   readonly from: string;
   readonly to: string;
@@ -16,7 +16,7 @@ export interface Envelope {
 }
 
 /** Extracts sender, receiver and message name. Returns undefined if the request is not a libprocess message. */
-export function envelopeOf({ method, target, headers }: Request): Envelope | undefined {
+export function envelopeOf({ method, target, headers }: LibprocessRequest): LibprocessEnvelope | undefined {
   const agent = headers.get('user-agent');
   const from =
     headers.get('libprocess-from') ?? (agent?.startsWith(AGENT_PREFIX) ? agent.slice(AGENT_PREFIX.length) : undefined);
@@ -33,7 +33,7 @@ export function envelopeOf({ method, target, headers }: Request): Envelope | und
  * Whether to respond to this sender. libmesos before 0.19 mistakes a response for a request; drivers that expect one
  * send Libprocess-From.
  */
-export function takesAnswers({ headers }: Request): boolean {
+export function acceptsResponses({ headers }: LibprocessRequest): boolean {
   return headers.has('libprocess-from') || headers.get('user-agent')?.startsWith(AGENT_PREFIX) !== true;
 }
 
@@ -41,7 +41,7 @@ export function takesAnswers({ headers }: Request): boolean {
  * Formats a response. `text` must be ASCII. Without Content-Length, an HTTP/1.0 client would wait for the connection to
  * close.
  */
-export function answerText(status: number, text = ''): string {
+export function formatHttpResponse(status: number, text = ''): string {
   return `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nContent-Length: ${text.length}\r\n\r\n${text}`;
 }
 
@@ -49,7 +49,7 @@ export function answerText(status: number, text = ''): string {
  * Serializes a message as libmesos 0.22 does. The header order matters, because pymesos reads the sender from the
  * second line.
  */
-export function messageBytes(from: string, to: Upid, name: string, body: Uint8Array): Buffer {
+export function encodeLibprocessRequest(from: string, to: Upid, name: string, body: Uint8Array): Buffer {
   const head =
     `POST /${to.id}/${name} HTTP/1.1\r\nUser-Agent: ${AGENT_PREFIX}${from}\r\nLibprocess-From: ${from}\r\n` +
     `Connection: Keep-Alive\r\nHost: ${to.host}:${to.port}\r\n`;

@@ -1,10 +1,10 @@
 /** Reads messages from one inbound libprocess connection. There is no idle timeout. */
 import type { Socket } from 'node:net';
-import { answerText, takesAnswers } from './framing.js';
+import { formatHttpResponse, acceptsResponses } from './framing.js';
 import type { LibprocessLimits } from './limits.js';
-import { type Request, RequestReader } from './request-reader.js';
+import { type LibprocessRequest, RequestReader } from './request-reader.js';
 
-export interface Answer {
+export interface LibprocessResponse {
   readonly status: number;
   readonly message?: string | undefined;
 }
@@ -14,12 +14,12 @@ export interface InboundOptions {
   /** Total size of partially received messages, shared by all connections. */
   readonly inFlight: { bytes: number };
   /** Must call `answer` before processing the request, because mesos-go waits for the response before it sends more. */
-  readonly onRequest: (request: Request, answer: (answer: Answer) => void) => void;
+  readonly onRequest: (request: LibprocessRequest, answer: (answer: LibprocessResponse) => void) => void;
   /** Called with the reason when the connection is closed because of an error. */
   readonly onRefused: (why: string) => void;
 }
 
-const ACCEPTED = Buffer.from(answerText(202));
+const ACCEPTED = Buffer.from(formatHttpResponse(202));
 
 export function readMessages(socket: Socket, { limits, inFlight, onRequest, onRefused }: InboundOptions): void {
   const reader = new RequestReader(limits);
@@ -30,28 +30,28 @@ export function readMessages(socket: Socket, { limits, inFlight, onRequest, onRe
     inFlight.bytes += bytes - heldBytes;
     heldBytes = bytes;
   };
-  const forgetDeadline = () => {
+  const clearDeadline = () => {
     clearTimeout(deadline);
     deadline = undefined;
   };
   // Keep draining input for a while, because closing with unread input would reset the connection and lose the
   // response.
   const refuse = (status: number, message: string) => {
-    socket.off('data', onData).end(answerText(status, message));
-    forgetDeadline();
+    socket.off('data', onData).end(formatHttpResponse(status, message));
+    clearDeadline();
     deadline = setTimeout(() => socket.destroy(), limits.lingerMs);
     onRefused(message);
   };
-  const onWhole = (request: Request) => {
-    forgetDeadline();
+  const onComplete = (request: LibprocessRequest) => {
+    clearDeadline();
     onRequest(request, ({ status, message }) => {
-      if (takesAnswers(request) && socket.writable && socket.writableLength < limits.maxUnreadAnswerBytes)
-        socket.write(status === 202 ? ACCEPTED : answerText(status, message));
+      if (acceptsResponses(request) && socket.writable && socket.writableLength < limits.maxUnreadAnswerBytes)
+        socket.write(status === 202 ? ACCEPTED : formatHttpResponse(status, message));
     });
   };
   const onData = (bytes: Buffer) => {
     socket.cork();
-    const unreadable = reader.read(bytes, onWhole);
+    const unreadable = reader.read(bytes, onComplete);
     socket.uncork();
     hold(reader.heldBytes);
     if (unreadable !== undefined) refuse(unreadable.status, unreadable.message);
@@ -66,7 +66,7 @@ export function readMessages(socket: Socket, { limits, inFlight, onRequest, onRe
   socket.on('end', () => socket.destroySoon());
   socket.on('error', () => socket.destroy());
   socket.once('close', () => {
-    forgetDeadline();
+    clearDeadline();
     hold(0);
   });
 }

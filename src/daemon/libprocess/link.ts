@@ -8,11 +8,11 @@
 import type { Socket } from 'node:net';
 import { messageOf } from '../../base/error.js';
 import type { Address } from '../../net/address.js';
-import { messageBytes } from './framing.js';
+import { encodeLibprocessRequest } from './framing.js';
 import type { LibprocessLimits } from './limits.js';
 import { parseUpid, type Upid } from './upid.js';
 
-export interface LinkOptions {
+export interface LibprocessLinkOptions {
   /** UPIDs of the sender and the receiver. */
   readonly from: string;
   readonly to: string;
@@ -27,7 +27,7 @@ export interface LinkOptions {
   readonly onDrained?: (() => void) | undefined;
 }
 
-export interface Link {
+export interface LibprocessLink {
   /** `name`: the full name of the protobuf message. */
   send(name: string, body: Uint8Array): void;
   readonly queuedBytes: number;
@@ -35,7 +35,7 @@ export interface Link {
   close(): void;
 }
 
-export interface LinkSurroundings {
+export interface SocketLinkDeps {
   readonly limits: LibprocessLimits;
   readonly dial: (address: Address, isEncrypted: boolean) => Socket;
   /** Called when the link has released its socket. */
@@ -57,20 +57,20 @@ interface Connection {
   why?: string;
 }
 
-export class SocketLink implements Link {
-  readonly #options: LinkOptions;
-  readonly #around: LinkSurroundings;
+export class SocketLink implements LibprocessLink {
+  readonly #options: LibprocessLinkOptions;
+  readonly #deps: SocketLinkDeps;
   readonly #to: Upid | undefined;
   #connection: Connection | undefined;
   #timer: NodeJS.Timeout | undefined;
   #connections = 0;
   #hasGap = false;
-  #isOver = false;
+  #isClosed = false;
 
   /** If `refusal` is given, the link does not connect and fails with that reason. */
-  constructor(options: LinkOptions, around: LinkSurroundings, refusal?: string) {
+  constructor(options: LibprocessLinkOptions, deps: SocketLinkDeps, refusal?: string) {
     this.#options = options;
-    this.#around = around;
+    this.#deps = deps;
     this.#to = parseUpid(options.to);
     if (this.#to !== undefined && refusal === undefined) this.#dial(this.#to);
     else queueMicrotask(() => this.#exit(refusal ?? 'that is no UPID'));
@@ -82,12 +82,12 @@ export class SocketLink implements Link {
 
   send(name: string, body: Uint8Array): void {
     const connection = this.#connection;
-    if (this.#isOver || connection === undefined || this.#to === undefined) return;
+    if (this.#isClosed || connection === undefined || this.#to === undefined) return;
     const { socket } = connection;
     connection.firstName ??= name;
     if (!socket.writable) return;
-    if (socket.writableLength > this.#around.limits.maxQueuedBytes) {
-      this.#giveUp(connection, 'it reads too slowly');
+    if (socket.writableLength > this.#deps.limits.maxQueuedBytes) {
+      this.#fail(connection, 'it reads too slowly');
       return;
     }
     // The messages of one step share a write.
@@ -95,19 +95,19 @@ export class SocketLink implements Link {
       socket.cork();
       process.nextTick(() => socket.uncork());
     }
-    socket.write(messageBytes(this.#options.from, this.#to, name, body));
+    socket.write(encodeLibprocessRequest(this.#options.from, this.#to, name, body));
   }
 
   close(): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     const socket = this.#connection?.socket;
     if (socket === undefined) {
-      this.#around.onGone(this);
+      this.#deps.onGone(this);
       return;
     }
     socket.end();
-    this.#startTimer(this.#around.limits.lingerMs, () => socket.destroy());
+    this.#startTimer(this.#deps.limits.lingerMs, () => socket.destroy());
   }
 
   /** Closes the link immediately, without flushing or calling `onExited`. */
@@ -117,17 +117,17 @@ export class SocketLink implements Link {
   }
 
   #dial(to: Upid): void {
-    const { dial, limits } = this.#around;
+    const { dial, limits } = this.#deps;
     const socket = dial(to, this.#options.isEncrypted);
     const connection: Connection = { socket, firstAnswer: '' };
     this.#connection = connection;
-    this.#startTimer(limits.dialTimeoutMs, () => this.#giveUp(connection, 'it did not take the connection in time'));
+    this.#startTimer(limits.dialTimeoutMs, () => this.#fail(connection, 'it did not take the connection in time'));
     socket.once(this.#options.isEncrypted ? 'secureConnect' : 'connect', () => this.#onConnected(connection));
-    socket.on('data', (bytes: Buffer) => this.#onAnswer(connection, bytes));
-    socket.on('drain', () => this.#isOver || this.#options.onDrained?.());
+    socket.on('data', (bytes: Buffer) => this.#onResponse(connection, bytes));
+    socket.on('drain', () => this.#isClosed || this.#options.onDrained?.());
     socket.on('end', () => socket.destroy());
     socket.on('timeout', () => {
-      if (socket.writableLength > 0) this.#giveUp(connection, 'it reads nothing');
+      if (socket.writableLength > 0) this.#fail(connection, 'it reads nothing');
     });
     socket.on('error', (error) => {
       if (connection.sinceMs === undefined) connection.why ??= messageOf(error);
@@ -136,8 +136,8 @@ export class SocketLink implements Link {
   }
 
   #onConnected(connection: Connection): void {
-    if (this.#isOver || connection.socket.destroyed) return;
-    const { keepAliveMs, stallMs } = this.#around.limits;
+    if (this.#isClosed || connection.socket.destroyed) return;
+    const { keepAliveMs, stallMs } = this.#deps.limits;
     clearTimeout(this.#timer);
     connection.sinceMs = performance.now();
     connection.socket.setKeepAlive(true, keepAliveMs).setTimeout(stallMs);
@@ -150,14 +150,14 @@ export class SocketLink implements Link {
   }
 
   /** Only the first response matters: a 404 means that another process now owns the port. */
-  #onAnswer(connection: Connection, bytes: Buffer): void {
+  #onResponse(connection: Connection, bytes: Buffer): void {
     if (connection.firstAnswer.length >= STATUS_BYTES) return;
     connection.firstAnswer += bytes.toString('latin1', 0, STATUS_BYTES);
     if (NOT_FOUND.test(connection.firstAnswer) && connection.firstName !== UNKNOWN_TO_SOME)
-      this.#giveUp(connection, 'another process has its port');
+      this.#fail(connection, 'another process has its port');
   }
 
-  #giveUp(connection: Connection, why: string): void {
+  #fail(connection: Connection, why: string): void {
     connection.why ??= why;
     connection.socket.destroy();
   }
@@ -166,9 +166,9 @@ export class SocketLink implements Link {
   #onClosed({ firstName, sinceMs, why }: Connection, to: Upid): void {
     clearTimeout(this.#timer);
     this.#connection = undefined;
-    if (this.#isOver) this.#around.onGone(this);
+    if (this.#isClosed) this.#deps.onGone(this);
     else if (why !== undefined || sinceMs === undefined) this.#exit(why ?? 'it closed the connection');
-    else if (this.#connections > 1 && performance.now() - sinceMs < this.#around.limits.shortestLifeMs)
+    else if (this.#connections > 1 && performance.now() - sinceMs < this.#deps.limits.shortestLifeMs)
       this.#exit('it closes every connection');
     else {
       this.#hasGap ||= firstName !== undefined;
@@ -177,9 +177,9 @@ export class SocketLink implements Link {
   }
 
   #exit(why: string): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
-    this.#around.onGone(this);
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#deps.onGone(this);
     this.#options.onExited(why);
   }
 

@@ -2,12 +2,12 @@
 import { encodeProtobuf } from '../../wire/codec.js';
 import type { MessageType } from '../../wire/schema.js';
 
-export interface Outgoing {
+export interface OutgoingDriverMessage {
   /** Full protobuf name, such as `mesos.internal.KillTaskMessage`. */
   readonly name: string;
   readonly body: Uint8Array;
 }
 
-export function outgoing<T extends object>(type: MessageType<T>, message: T): Outgoing {
+export function encodeDriverMessage<T extends object>(type: MessageType<T>, message: T): OutgoingDriverMessage {
   return { name: type.fullName, body: encodeProtobuf(type, message) };
 }

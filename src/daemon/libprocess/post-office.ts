@@ -6,22 +6,22 @@ import type { Socket } from 'node:net';
 import { messageOf } from '../../base/error.js';
 import { systemClock } from '../../base/system/clock.js';
 import type { Logger } from '../../base/system/logger.js';
-import type { Diversion } from '../../http/diversion.js';
+import type { ProtocolSniffer } from '../../http/diversion.js';
 import type { HostGuard } from '../../http/host-guard.js';
 import type { Address } from '../../net/address.js';
 import { dial, dialUnverified } from '../../net/dial.js';
-import { plainIp } from '../../net/ip.js';
+import { unmapIpv4 } from '../../net/ip.js';
 import { isEncrypted } from '../../net/peer.js';
-import { Complaints } from './complaints.js';
-import { envelopeOf, FIRST_LINE } from './framing.js';
-import { type Answer, readMessages } from './inbound.js';
+import { DriverRejectionLog } from './complaints.js';
+import { envelopeOf, DRIVER_REQUEST_LINE } from './framing.js';
+import { type LibprocessResponse, readMessages } from './inbound.js';
 import { DEFAULT_LIBPROCESS_LIMITS, type LibprocessLimits } from './limits.js';
-import { type Link, type LinkOptions, type LinkSurroundings, SocketLink } from './link.js';
-import type { Request } from './request-reader.js';
-import { claimedPid } from './senders.js';
+import { type LibprocessLink, type LibprocessLinkOptions, type SocketLinkDeps, SocketLink } from './link.js';
+import type { LibprocessRequest } from './request-reader.js';
+import { validateClaimedUpid } from './senders.js';
 import { parseUpid } from './upid.js';
 
-export interface Incoming {
+export interface IncomingDriverMessage {
   /** Id of the receiving local process. */
   readonly to: string;
   /** The sender's UPID, validated as safe to connect to. */
@@ -38,7 +38,7 @@ export interface Incoming {
   pidOf(text: string): string | undefined;
 }
 
-export interface PostOfficeOptions {
+export interface LibprocessTransportOptions {
   readonly logger: Logger;
   readonly hostGuard: HostGuard;
   /** If false, a UPID's host must match the message's source address. */
@@ -54,35 +54,35 @@ export interface PostOfficeOptions {
 type ProcessId = string | ((id: string) => boolean);
 
 /** State of an inbound connection. */
-interface Origin extends Pick<Incoming, 'connection' | 'isEncrypted' | 'pidOf' | 'remoteIp'> {
+interface Origin extends Pick<IncomingDriverMessage, 'connection' | 'isEncrypted' | 'pidOf' | 'remoteIp'> {
   /** Cache of the last validated sender. Most connections have only one. */
   lastSender?: { readonly text: string; readonly pid: string };
 }
 
-const ACCEPTED: Answer = { status: 202 };
+const ACCEPTED: LibprocessResponse = { status: 202 };
 
-export class PostOffice implements Diversion {
-  readonly #options: PostOfficeOptions;
+export class LibprocessTransport implements ProtocolSniffer {
+  readonly #options: LibprocessTransportOptions;
   readonly #limits: LibprocessLimits;
-  readonly #around: LinkSurroundings;
-  readonly #processes = new Map<ProcessId, (message: Incoming) => void>();
+  readonly #linkDeps: SocketLinkDeps;
+  readonly #processes = new Map<ProcessId, (message: IncomingDriverMessage) => void>();
   readonly #sockets = new Set<Socket>();
   /** Maps each link to its target host. */
   readonly #links = new Map<SocketLink, string>();
   readonly #linksToHost = new Map<string, number>();
   readonly #inFlight = { bytes: 0 };
-  readonly #complaints: Complaints;
+  readonly #rejectionLog: DriverRejectionLog;
   #isClosed = false;
 
-  constructor(options: PostOfficeOptions) {
+  constructor(options: LibprocessTransportOptions) {
     this.#options = options;
-    this.#complaints = new Complaints(options.logger, systemClock);
+    this.#rejectionLog = new DriverRejectionLog(options.logger, systemClock);
     this.#limits = { ...DEFAULT_LIBPROCESS_LIMITS, ...options.limits };
     const dialSecurely = options.dialSecurely ?? dialUnverified;
-    this.#around = {
+    this.#linkDeps = {
       limits: this.#limits,
       dial: (address, encrypted) => (encrypted ? dialSecurely(address) : dial(address)),
-      onGone: (link) => this.#forget(link),
+      onGone: (link) => this.#removeLink(link),
     };
   }
 
@@ -95,7 +95,7 @@ export class PostOffice implements Diversion {
    * Registers a handler for messages to `id` and returns a function that unregisters it. The HTTP response is sent
    * before the handler runs.
    */
-  open(id: ProcessId, receive: (message: Incoming) => void): () => void {
+  open(id: ProcessId, receive: (message: IncomingDriverMessage) => void): () => void {
     this.#processes.set(id, receive);
     return () => {
       if (this.#processes.get(id) === receive) this.#processes.delete(id);
@@ -103,12 +103,12 @@ export class PostOffice implements Diversion {
   }
 
   /** Opens an outbound link with its own connection. */
-  link(options: LinkOptions): Link {
+  link(options: LibprocessLinkOptions): LibprocessLink {
     const host = parseUpid(options.to)?.host ?? '';
     const toHost = this.#linksToHost.get(host) ?? 0;
     const isFull = this.#links.size >= this.#limits.maxLinks || toHost >= this.#limits.maxLinksToHost;
     const refusal = this.#isClosed ? 'this daemon stops' : isFull ? 'there are too many links' : undefined;
-    const link = new SocketLink(options, this.#around, refusal);
+    const link = new SocketLink(options, this.#linkDeps, refusal);
     if (refusal !== undefined) return link;
     this.#links.set(link, host);
     this.#linksToHost.set(host, toHost + 1);
@@ -116,7 +116,7 @@ export class PostOffice implements Diversion {
   }
 
   claims(firstLine: string): boolean {
-    return FIRST_LINE.test(firstLine);
+    return DRIVER_REQUEST_LINE.test(firstLine);
   }
 
   take(socket: Socket): void {
@@ -125,18 +125,18 @@ export class PostOffice implements Diversion {
       return;
     }
     this.#sockets.add(socket.once('close', () => this.#sockets.delete(socket)));
-    const remoteIp = plainIp(socket.remoteAddress);
+    const remoteIp = unmapIpv4(socket.remoteAddress);
     const origin: Origin = {
       connection: socket,
       remoteIp,
       isEncrypted: isEncrypted(socket),
-      pidOf: (text) => claimedPid(text, remoteIp, this.#options.takesAnyAddress),
+      pidOf: (text) => validateClaimedUpid(text, remoteIp, this.#options.takesAnyAddress),
     };
     readMessages(socket, {
       limits: this.#limits,
       inFlight: this.#inFlight,
       onRequest: (request, answer) => this.#onRequest(request, origin, answer),
-      onRefused: (reason) => this.#tellOfRefusal({ remoteIp, reason }),
+      onRefused: (reason) => this.#logRejection({ remoteIp, reason }),
     });
   }
 
@@ -148,7 +148,7 @@ export class PostOffice implements Diversion {
     for (const link of this.#links.keys()) link.cut();
   }
 
-  #forget(link: SocketLink): void {
+  #removeLink(link: SocketLink): void {
     const host = this.#links.get(link);
     if (host === undefined) return;
     this.#links.delete(link);
@@ -157,7 +157,7 @@ export class PostOffice implements Diversion {
     else this.#linksToHost.set(host, left);
   }
 
-  #onRequest(request: Request, origin: Origin, answer: (answer: Answer) => void): void {
+  #onRequest(request: LibprocessRequest, origin: Origin, answer: (answer: LibprocessResponse) => void): void {
     const message = this.#messageOf(request, origin);
     if ('status' in message) {
       answer(message);
@@ -174,14 +174,14 @@ export class PostOffice implements Diversion {
     }
   }
 
-  #findProcess(to: string): ((message: Incoming) => void) | undefined {
+  #findProcess(to: string): ((message: IncomingDriverMessage) => void) | undefined {
     return this.#processes.get(to) ?? [...this.#processes].find(([id]) => typeof id !== 'string' && id(to))?.[1];
   }
 
-  #messageOf(request: Request, origin: Origin): Answer | Incoming {
+  #messageOf(request: LibprocessRequest, origin: Origin): LibprocessResponse | IncomingDriverMessage {
     const { connection, remoteIp, pidOf } = origin;
-    const refuse = (status: number, reason: string, more?: object): Answer => {
-      this.#tellOfRefusal({ remoteIp, reason, ...more });
+    const refuse = (status: number, reason: string, more?: object): LibprocessResponse => {
+      this.#logRejection({ remoteIp, reason, ...more });
       return { status, message: reason };
     };
     const host = request.headers.get('host') ?? '';
@@ -213,7 +213,7 @@ export class PostOffice implements Diversion {
   }
 
   /** Logs a rejected message. libmesos ignores responses, so only the log shows the rejection. */
-  #tellOfRefusal(fields: object): void {
-    this.#complaints.tell(fields, 'a message of a driver was refused');
+  #logRejection(fields: object): void {
+    this.#rejectionLog.tell(fields, 'a message of a driver was refused');
   }
 }

@@ -4,7 +4,7 @@
  */
 import type { LibprocessLimits } from './limits.js';
 
-export interface Request {
+export interface LibprocessRequest {
   readonly method: string;
   readonly target: string;
   /** Keyed by lowercase header name. */
@@ -13,19 +13,19 @@ export interface Request {
 }
 
 /** A fatal parse error, with the HTTP status to send. */
-export interface Unreadable {
+export interface RequestParseError {
   readonly status: 400 | 413 | 431;
   readonly message: string;
 }
 
-type Awaited = 'request line' | 'header' | 'body' | 'chunk size' | 'chunk' | 'chunk end' | 'trailer';
+type ParserState = 'request line' | 'header' | 'body' | 'chunk size' | 'chunk' | 'chunk end' | 'trailer';
 
 const LINE_FEED = 10;
 const NOTHING = Buffer.alloc(0);
 
 export class RequestReader {
   readonly #limits: Pick<LibprocessLimits, 'maxBodyBytes' | 'maxHeadBytes'>;
-  #awaited: Awaited = 'request line';
+  #awaited: ParserState = 'request line';
   #line = '';
   /** Bytes of non-body lines since the start of the request or its last chunk. */
   #lineBytes = 0;
@@ -47,7 +47,7 @@ export class RequestReader {
   }
 
   /** Calls `onRequest` for each request that `bytes` completes. Do not call it again after it returns an error. */
-  read(bytes: Buffer, onRequest: (request: Request) => void): Unreadable | undefined {
+  read(bytes: Buffer, onRequest: (request: LibprocessRequest) => void): RequestParseError | undefined {
     let at = 0;
     while (at < bytes.length) {
       if (this.#missingBytes > 0) {
@@ -76,7 +76,7 @@ export class RequestReader {
     return undefined;
   }
 
-  #onLine(line: string): Unreadable | 'whole' | undefined {
+  #onLine(line: string): RequestParseError | 'whole' | undefined {
     switch (this.#awaited) {
       case 'request line':
         return line === '' ? undefined : this.#onRequestLine(line);
@@ -93,7 +93,7 @@ export class RequestReader {
     }
   }
 
-  #onRequestLine(line: string): Unreadable | undefined {
+  #onRequestLine(line: string): RequestParseError | undefined {
     const [, method, target] = /^([A-Z]+) (\S+) HTTP\/1\.[01]$/.exec(line) ?? [];
     if (method === undefined || target === undefined) return malformed('This is not a valid HTTP request');
     this.#method = method;
@@ -102,14 +102,14 @@ export class RequestReader {
     return undefined;
   }
 
-  #onHeader(line: string): Unreadable | undefined {
+  #onHeader(line: string): RequestParseError | undefined {
     const colon = line.indexOf(':');
     if (colon < 1) return malformed('A header has no name');
     this.#headers.set(line.slice(0, colon).toLowerCase(), line.slice(colon + 1).trim());
     return undefined;
   }
 
-  #onEndOfHeaders(): Unreadable | 'whole' | undefined {
+  #onEndOfHeaders(): RequestParseError | 'whole' | undefined {
     const encoding = this.#headers.get('transfer-encoding');
     if (encoding !== undefined) {
       this.#awaited = 'chunk size';
@@ -120,14 +120,14 @@ export class RequestReader {
     return Number(length) === 0 ? 'whole' : this.#await('body', Number(length));
   }
 
-  #onChunkSize(line: string): Unreadable | undefined {
+  #onChunkSize(line: string): RequestParseError | undefined {
     const [, digits] = /^([\da-f]+)(?:;.*)?$/i.exec(line) ?? [];
     if (digits === undefined) return malformed('The size of a chunk is no number');
     const size = Number.parseInt(digits, 16);
     return this.#await(size === 0 ? 'trailer' : 'chunk', size);
   }
 
-  #await(awaited: Awaited, bytes: number): Unreadable | undefined {
+  #await(awaited: ParserState, bytes: number): RequestParseError | undefined {
     if (this.#bodyBytes + bytes > this.#limits.maxBodyBytes)
       return { status: 413, message: `The message is larger than ${this.#limits.maxBodyBytes} bytes` };
     this.#awaited = awaited;
@@ -139,22 +139,22 @@ export class RequestReader {
    * Appends to the body. The first buffer is not copied, since it is usually the whole body. Capacity grows with the
    * received size, not the announced size.
    */
-  #append(piece: Buffer): void {
-    const needed = this.#bodyBytes + piece.length;
-    if (this.#bodyBytes === 0) this.#body = piece as typeof NOTHING;
+  #append(chunk: Buffer): void {
+    const needed = this.#bodyBytes + chunk.length;
+    if (this.#bodyBytes === 0) this.#body = chunk as typeof NOTHING;
     else {
       if (needed > this.#body.length) {
         const larger = Buffer.allocUnsafe(Math.min(2 * needed, this.#limits.maxBodyBytes));
         this.#body.copy(larger, 0, 0, this.#bodyBytes);
         this.#body = larger;
       }
-      piece.copy(this.#body, this.#bodyBytes);
+      chunk.copy(this.#body, this.#bodyBytes);
     }
     this.#bodyBytes = needed;
-    this.#missingBytes -= piece.length;
+    this.#missingBytes -= chunk.length;
   }
 
-  #finish(): Request {
+  #finish(): LibprocessRequest {
     const body = this.#body.subarray(0, this.#bodyBytes);
     const request = { method: this.#method, target: this.#target, headers: this.#headers, body };
     this.#awaited = 'request line';
@@ -166,6 +166,6 @@ export class RequestReader {
   }
 }
 
-function malformed(message: string): Unreadable {
+function malformed(message: string): RequestParseError {
   return { status: 400, message };
 }

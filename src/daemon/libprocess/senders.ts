@@ -10,7 +10,7 @@ import { parseUpid, upidText } from './upid.js';
  * name is replaced by `remoteIp` without a DNS lookup. A local process may claim any local address, because the kernel
  * chooses its source address.
  */
-export function claimedPid(text: string, remoteIp: string, takesAnyAddress: boolean): string | undefined {
+export function validateClaimedUpid(text: string, remoteIp: string, takesAnyAddress: boolean): string | undefined {
   const upid = parseUpid(text);
   if (upid === undefined) return undefined;
   const isAddress = isIpAddress(upid.host);

@@ -7,10 +7,10 @@ import { MesoError } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
 import { formatDuration } from '../../base/text/duration.js';
 import { pause } from '../../client/back-off.js';
-import { isForeign } from '../../net/foreign-address.js';
+import { isNonLocalAddress } from '../../net/foreign-address.js';
 import { externalIp, isLoopback, isWildcard } from '../../net/ip.js';
 
-const LOOK_INTERVAL_MS = 250;
+const POLL_INTERVAL_MS = 250;
 
 interface AddressConfig {
   readonly ip: string;
@@ -20,7 +20,7 @@ interface AddressConfig {
   readonly ipWaitMs?: number | undefined;
 }
 
-interface Surroundings {
+interface AwaitAddressDeps {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly signal?: AbortSignal | undefined;
@@ -30,27 +30,27 @@ interface Surroundings {
  * Waits up to `ipWaitMs` for the addresses, then rejects with the retryable ADDRESS_MISSING. Without `ipWaitMs`, a
  * missing address rejects immediately with BAD_INPUT or ADDRESS_NOT_ALLOWED. An abort rejects with the signal's reason.
  */
-export async function awaitAddresses(config: AddressConfig, { clock, logger, signal }: Surroundings): Promise<void> {
+export async function awaitAddresses(config: AddressConfig, { clock, logger, signal }: AwaitAddressDeps): Promise<void> {
   const { ipWaitMs } = config;
-  let lack = await findLack(config);
-  if (lack === undefined) return;
-  if (ipWaitMs === undefined) throw lack;
-  logger.warn({ waitMs: ipWaitMs }, `${lack.message}: waiting for it`);
+  let missing = await findMissingAddress(config);
+  if (missing === undefined) return;
+  if (ipWaitMs === undefined) throw missing;
+  logger.warn({ waitMs: ipWaitMs }, `${missing.message}: waiting for it`);
   const endMs = clock.now().monotonicMs + ipWaitMs;
-  for (; lack !== undefined; lack = await findLack(config)) {
+  for (; missing !== undefined; missing = await findMissingAddress(config)) {
     if (clock.now().monotonicMs >= endMs)
-      throw new MesoError('ADDRESS_MISSING', `${lack.message}, not after ${formatDuration(ipWaitMs)} either`, {
-        suggestions: lack.suggestions,
+      throw new MesoError('ADDRESS_MISSING', `${missing.message}, not after ${formatDuration(ipWaitMs)} either`, {
+        suggestions: missing.suggestions,
       });
-    await pause(LOOK_INTERVAL_MS, signal);
+    await pause(POLL_INTERVAL_MS, signal);
     signal?.throwIfAborted();
   }
 }
 
-async function findLack(config: AddressConfig): Promise<MesoError | undefined> {
+async function findMissingAddress(config: AddressConfig): Promise<MesoError | undefined> {
   const { advertiseIp, hostname, ip, ipWaitMs, raftIp = ip } = config;
-  if (await isForeign(ip)) return foreign('BAD_INPUT', '--ip', ip);
-  if (raftIp !== ip && (await isForeign(raftIp))) return foreign('ADDRESS_NOT_ALLOWED', '--raft-ip', raftIp);
+  if (await isNonLocalAddress(ip)) return foreign('BAD_INPUT', '--ip', ip);
+  if (raftIp !== ip && (await isNonLocalAddress(raftIp))) return foreign('ADDRESS_NOT_ALLOWED', '--raft-ip', raftIp);
   // Without --ip-wait, a machine with no network advertises 127.0.0.1. With a host name, it may be IPv6-only.
   const isNamed = advertiseIp !== undefined || (ip === '::' && hostname !== undefined);
   if (ipWaitMs === undefined || !isWildcard(ip) || isNamed || !isLoopback(externalIp())) return undefined;

@@ -8,7 +8,7 @@
 const AGENT_UMASK = 0o022;
 
 /** Sets the agent's umask and returns the previous one. Call it on the main thread before creating any file. */
-export function takeAgentUmask(): number {
+export function setAgentUmask(): number {
   return process.umask(AGENT_UMASK);
 }
 

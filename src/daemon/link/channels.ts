@@ -10,7 +10,7 @@ interface Channel {
 }
 
 /** What to do with a received frame. */
-export type FrameVerdict =
+export type FrameDisposition =
   | 'deliver'
   | 'drop' // was in flight when this side closed the channel
   | 'gap'; // out of sequence, which is a protocol error
@@ -24,7 +24,7 @@ export class Channels {
   }
 
   /** Validates and records the sequence number of a received frame. */
-  receive(number: number, sequence: number): FrameVerdict {
+  receive(number: number, sequence: number): FrameDisposition {
     const channel = this.#channel(number);
     if (sequence !== channel.received + 1) return 'gap';
     channel.received = sequence;

@@ -1,11 +1,11 @@
 /** Records why each master did not accept this agent, and logs it periodically so that the failure is visible. */
 import type { Clock } from '../../base/clock.js';
 import type { Logger } from '../../base/system/logger.js';
-import { Reminder } from './reminder.js';
+import { LogRateLimiter } from './reminder.js';
 
 export class FailedAttempts {
   readonly #logger: Logger;
-  readonly #reminder: Reminder;
+  readonly #reminder: LogRateLimiter;
   /** The latest failure reason by master address. */
   readonly #tried = new Map<string, string>();
   /** Failed attempts since the last successful connection. */
@@ -13,7 +13,7 @@ export class FailedAttempts {
 
   constructor(clock: Clock, logger: Logger) {
     this.#logger = logger;
-    this.#reminder = new Reminder(clock);
+    this.#reminder = new LogRateLimiter(clock);
   }
 
   note(address: string, why: string): void {

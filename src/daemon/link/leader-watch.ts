@@ -11,7 +11,7 @@ import type { Random } from '../../base/random.js';
 import type { Trust } from '../../net/trust.js';
 import type * as link from '../../wire/gen/mesoctl-link.js';
 import { LinkConnection } from './link-connection.js';
-import { ASKS_TO_BE_HELD, type Dialed, dialLink } from './link-dial.js';
+import { RELAY_OPT_IN_HEADERS, type UpgradedSocket, dialLink } from './link-dial.js';
 import { LINK_VERSION, type LinkLimits } from './link-protocol.js';
 
 export interface LeaderWatchOptions {
@@ -20,7 +20,7 @@ export interface LeaderWatchOptions {
   /** The configured and the learned masters. */
   masters(): readonly string[];
   /** Returns the master that the agent's link is connected to, which the watch avoids. */
-  leader(): Pick<Reached, 'address' | 'socket'> | undefined;
+  leader(): Pick<OpenMasterConnection, 'address' | 'socket'> | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly limits: LinkLimits;
@@ -31,7 +31,7 @@ export interface LeaderWatchOptions {
 }
 
 /** An open connection to a master. */
-export interface Reached extends Omit<Dialed, 'head'> {
+export interface OpenMasterConnection extends Omit<UpgradedSocket, 'head'> {
   readonly address: string;
   readonly connection: LinkConnection;
 }
@@ -44,7 +44,7 @@ const RETRY_SPREAD_MS = 2_000;
 
 export class LeaderWatch {
   readonly #options: LeaderWatchOptions;
-  #watched: Reached | undefined;
+  #watched: OpenMasterConnection | undefined;
   #abandonDial: (() => void) | undefined;
   #timer: NodeJS.Timeout | undefined;
   #isOn = false;
@@ -73,7 +73,7 @@ export class LeaderWatch {
   }
 
   /** Stops the watch and returns its connection if a link can reuse it. Otherwise returns undefined. */
-  handOver(): Reached | undefined {
+  handOver(): OpenMasterConnection | undefined {
     const watched = this.#watched;
     if (watched?.isHeld !== true) return undefined;
     this.#watched = undefined;
@@ -112,7 +112,7 @@ export class LeaderWatch {
     }
     this.#abandonDial = dialLink(
       address,
-      { timeoutMs: CONNECT_TIMEOUT_MS, trust, headers: ASKS_TO_BE_HELD },
+      { timeoutMs: CONNECT_TIMEOUT_MS, trust, headers: RELAY_OPT_IN_HEADERS },
       (outcome) => {
         this.#abandonDial = undefined;
         if (outcome.kind === 'connected') this.#listen(address, outcome);
@@ -121,7 +121,7 @@ export class LeaderWatch {
     );
   }
 
-  #listen(address: string, { head, isHeld, socket }: Dialed): void {
+  #listen(address: string, { head, isHeld, socket }: UpgradedSocket): void {
     const { limits, clock } = this.#options;
     const connection = new LinkConnection({
       socket,

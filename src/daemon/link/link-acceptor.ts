@@ -13,16 +13,16 @@ import type { Socket } from 'node:net';
 import type { Clock } from '../../base/clock.js';
 import { isRejection } from '../../base/rejection.js';
 import type { Logger } from '../../base/system/logger.js';
-import type { UpgradeHandler, UpgradeRefusal } from '../../http/server.js';
-import { plainIp } from '../../net/ip.js';
+import type { UpgradeHandler, UpgradeRejection } from '../../http/server.js';
+import { unmapIpv4 } from '../../net/ip.js';
 import type { MasterList } from '../../net/learned-masters.js';
-import { isEncrypted, peerOf } from '../../net/peer.js';
+import { isEncrypted, verifiedPeerOf } from '../../net/peer.js';
 import type { Caller } from '../../security/caller.js';
 import { decodeProtobuf } from '../../wire/codec.js';
 import * as link from '../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { Channels } from './channels.js';
-import { Herald, plainSpreadMs } from './herald.js';
+import { LeaderChangeNotifier, plaintextReconnectJitterMs } from './herald.js';
 import { decodeRecord, LinkConnection, type LinkConnectionObserver } from './link-connection.js';
 import {
   DEFAULT_LINK_LIMITS,
@@ -34,12 +34,12 @@ import {
   type LinkLimits,
   MASTERS_CAPABILITY,
   type MasterFrameBody,
-  switchingTo,
+  switchingProtocolsResponse,
 } from './link-protocol.js';
 import { MasterListPublisher } from './master-list-publisher.js';
-import { type Passage, PassedLine } from './passed-line.js';
-import { RefusedAgents } from './refused-agents.js';
-import { RegistrationLine } from './registration-line.js';
+import { type LinkDirection, RelayedLink } from './passed-line.js';
+import { RejectedAgentLog } from './refused-agents.js';
+import { RegistrationQueue } from './registration-line.js';
 
 /** This master's leadership state, which determines the response to a Hello. */
 export type LinkLeadership =
@@ -103,7 +103,7 @@ export interface LinkAcceptorOptions {
 }
 
 /** Minimum record size for deferred decoding. Smaller records cost little more to decode fully than to peek at. */
-const MIN_UNREAD_BYTES = 1024;
+const MIN_DEFERRED_BYTES = 1024;
 
 /** The identity of a link's agent, as determined by the master that terminates its connection. */
 export interface LinkPeer {
@@ -117,9 +117,9 @@ export interface LinkPeer {
 }
 
 export function linkPeerOf(socket: Socket, caller: Caller): LinkPeer {
-  const node = peerOf(socket);
+  const node = verifiedPeerOf(socket);
   return {
-    remoteIp: plainIp(socket.remoteAddress),
+    remoteIp: unmapIpv4(socket.remoteAddress),
     isEncrypted: isEncrypted(socket),
     nodeId: node?.role === 'agent' ? node.id : undefined,
     caller,
@@ -129,7 +129,7 @@ export function linkPeerOf(socket: Socket, caller: Caller): LinkPeer {
 
 interface AcceptedLink extends LinkPeer {
   readonly id: number;
-  readonly connection: LinkConnection | PassedLine;
+  readonly connection: LinkConnection | RelayedLink;
   readonly acceptedAtMs: number;
   /** undefined before Welcome. */
   channels: Channels | undefined;
@@ -147,15 +147,15 @@ export class LinkAcceptor {
   #sweep: NodeJS.Timeout | undefined;
   #notice: link.LeaderNotice | undefined;
   #isClosed = false;
-  readonly #refused: RefusedAgents;
+  readonly #refused: RejectedAgentLog;
   readonly #masters: MasterListPublisher | undefined;
-  readonly #herald = new Herald();
-  readonly #line = new RegistrationLine(() => this.#options.isBusy?.() === true);
+  readonly #notifier = new LeaderChangeNotifier();
+  readonly #registrations = new RegistrationQueue(() => this.#options.isBusy?.() === true);
 
   constructor(options: LinkAcceptorOptions) {
     this.#options = options;
     this.#limits = { ...DEFAULT_LINK_LIMITS, ...options.limits };
-    this.#refused = new RefusedAgents(options.clock, options.logger);
+    this.#refused = new RejectedAgentLog(options.clock, options.logger);
     this.#masters = options.readMasters && new MasterListPublisher(options.readMasters);
   }
 
@@ -170,8 +170,8 @@ export class LinkAcceptor {
   /**
    * Adds a link whose socket a relay owns. Returns the sink for the agent's records, of which the first must be Hello.
    */
-  open(peer: LinkPeer, toAgent: Passage): Passage {
-    return this.#add(peer, (observer) => new PassedLine(toAgent, this.#options.clock, observer));
+  open(peer: LinkPeer, toAgent: LinkDirection): LinkDirection {
+    return this.#add(peer, (observer) => new RelayedLink(toAgent, this.#options.clock, observer));
   }
 
   /** The current leadership state. */
@@ -199,7 +199,7 @@ export class LinkAcceptor {
   announceLeader(notice: link.LeaderNotice): void {
     this.#notice = notice;
     const watchers = [...this.#links.values()].filter(({ isWatching }) => isWatching);
-    this.#herald.tell(watchers, ({ connection }) => connection.send({ leader: notice }));
+    this.#notifier.tell(watchers, ({ connection }) => connection.send({ leader: notice }));
   }
 
   /** Processes the deferred Hellos once this master is ready to lead. */
@@ -218,16 +218,16 @@ export class LinkAcceptor {
 
   /** Sends each connected node its current `keysNoticeFor` result. */
   announceKeys(): void {
-    for (const accepted of this.#links.values()) if (accepted.channels !== undefined) this.#tellKeys(accepted);
+    for (const accepted of this.#links.values()) if (accepted.channels !== undefined) this.#sendKeysNotice(accepted);
   }
 
-  #tellKeys({ connection, nodeId }: AcceptedLink): void {
+  #sendKeysNotice({ connection, nodeId }: AcceptedLink): void {
     const notice = nodeId === undefined ? undefined : this.#options.keysNoticeFor?.(nodeId);
     if (notice !== undefined) connection.send({ keys: notice });
   }
 
   /** Closes the links of revoked nodes. */
-  dismiss(isKnown: (nodeId: string) => boolean): void {
+  closeRevoked(isKnown: (nodeId: string) => boolean): void {
     for (const { connection, nodeId } of [...this.#links.values()])
       if (nodeId !== undefined && !isKnown(nodeId)) connection.close('closed', 'this agent was revoked');
   }
@@ -237,24 +237,24 @@ export class LinkAcceptor {
     const accepted = this.#links.get(connectionId);
     if (accepted?.channels === undefined) return;
     accepted.channels.close(channel);
-    this.#line.drop(connectionId, channel);
+    this.#registrations.drop(connectionId, channel);
     if (accepted.channels.openCount === 0) accepted.connection.close('closed', 'the last channel was closed');
   }
 
   /** Flushes and closes all links, and rejects new ones. */
   close(): void {
     this.#isClosed = true;
-    this.#herald.stop();
+    this.#notifier.stop();
     for (const { connection } of [...this.#links.values()]) connection.close('term-over', 'the master leads no more');
     clearInterval(this.#sweep);
     this.#sweep = undefined;
   }
 
-  #accept(request: IncomingMessage, socket: Socket, head: Buffer, caller: Caller): UpgradeRefusal | undefined {
+  #accept(request: IncomingMessage, socket: Socket, head: Buffer, caller: Caller): UpgradeRejection | undefined {
     if (!isForLinkPath(request))
       return { status: 400, message: `${LINK_UPGRADE_PROTOCOL} is spoken at GET ${LINK_PATH}` };
     if (this.#isClosed) return { status: 503, message: 'the master is shutting down' };
-    socket.write(switchingTo(LINK_UPGRADE_PROTOCOL));
+    socket.write(switchingProtocolsResponse(LINK_UPGRADE_PROTOCOL));
     const parts = { socket, head, limits: this.#limits, clock: this.#options.clock };
     this.#add(linkPeerOf(request.socket, caller), (observer) => new LinkConnection({ ...parts, observer }));
     return undefined;
@@ -263,7 +263,7 @@ export class LinkAcceptor {
   #add<T extends AcceptedLink['connection']>(peer: LinkPeer, connect: (observer: LinkConnectionObserver) => T): T {
     const connection = connect({
       onRecord: (record, size) => this.#onRecord(accepted, record, size),
-      keepsUnread: (bytes) => this.#keepsUnread(accepted, bytes),
+      defersDecoding: (bytes) => this.#defersDecoding(accepted, bytes),
       onClosed: (reason, detail) => this.#onClosed(accepted, reason, detail),
     });
     const accepted: AcceptedLink = {
@@ -303,7 +303,7 @@ export class LinkAcceptor {
       accepted.hello = hello;
       return;
     }
-    const refusal = refusalOf(hello, leadership, accepted.nodeId);
+    const refusal = validateHello(hello, leadership, accepted.nodeId);
     if (refusal !== undefined || !leadership.leading) {
       if (refusal !== undefined) {
         accepted.connection.send({ refused: { ...refusal, cluster_id: leadership.clusterId } });
@@ -327,7 +327,7 @@ export class LinkAcceptor {
         is_carried: accepted.isCarried || undefined,
       },
     });
-    this.#tellKeys(accepted);
+    this.#sendKeysNotice(accepted);
     if (hello.capabilities?.includes(MASTERS_CAPABILITY) === true && !accepted.connection.isClosed)
       this.#masters?.subscribe(accepted.connection);
   }
@@ -337,18 +337,18 @@ export class LinkAcceptor {
    * they must reconnect within the leader's ping timeout.
    */
   #reconnectJitterMs({ isCarried, isEncrypted }: LinkPeer, ofAllMs: number): number | undefined {
-    if (!isEncrypted) return plainSpreadMs(this.#links.size);
+    if (!isEncrypted) return plaintextReconnectJitterMs(this.#links.size);
     return Math.round(isCarried ? Math.min(ofAllMs, this.#options.totalPingTimeoutMs) / 3 : ofAllMs);
   }
 
   #onFrame(accepted: AcceptedLink, channels: Channels, frame: link.AgentFrame, bytes: number): void {
-    if (!this.#passes(accepted, channels, frame)) return;
+    if (!this.#checkEnvelope(accepted, channels, frame)) return;
     const { channel } = frame;
     if (frame.register !== undefined || frame.reregister !== undefined) {
-      this.#line.join({ connectionId: accepted.id, channel, bytes, admit: () => this.#deliver(accepted, frame) });
+      this.#registrations.join({ connectionId: accepted.id, channel, bytes, admit: () => this.#deliver(accepted, frame) });
       return;
     }
-    this.#line.hurry(accepted.id, channel);
+    this.#registrations.admitNow(accepted.id, channel);
     this.#deliver(accepted, frame);
   }
 
@@ -356,9 +356,9 @@ export class LinkAcceptor {
    * Queues a large reregistration undecoded, because decoding is much of its cost. Returns true if it took over the
    * record.
    */
-  #keepsUnread(accepted: AcceptedLink, bytes: Uint8Array): boolean {
+  #defersDecoding(accepted: AcceptedLink, bytes: Uint8Array): boolean {
     const { channels, connection, id: connectionId } = accepted;
-    if (bytes.length < MIN_UNREAD_BYTES || channels === undefined) return false;
+    if (bytes.length < MIN_DEFERRED_BYTES || channels === undefined) return false;
     const glance = decodeProtobuf(link.RecordGlance, bytes);
     if (isRejection(glance) || glance.agent?.reregister === undefined) return false;
     const admit = () => {
@@ -366,22 +366,22 @@ export class LinkAcceptor {
       if (frame !== undefined) this.#deliver(accepted, frame);
       else connection.close('protocol', 'only agent frames may follow Hello');
     };
-    if (this.#passes(accepted, channels, glance.agent))
-      this.#line.join({ connectionId, channel: glance.agent.channel, bytes: bytes.length, admit });
+    if (this.#checkEnvelope(accepted, channels, glance.agent))
+      this.#registrations.join({ connectionId, channel: glance.agent.channel, bytes: bytes.length, admit });
     return true;
   }
 
   /** Validates a frame's term and sequence number. Returns whether to deliver it. */
-  #passes(accepted: AcceptedLink, channels: Channels, frame: Omit<link.RecordGlance_Frame, 'reregister'>): boolean {
+  #checkEnvelope(accepted: AcceptedLink, channels: Channels, frame: Omit<link.RecordGlance_Frame, 'reregister'>): boolean {
     const term = Number(frame.term);
     if (term > accepted.term) {
       accepted.connection.close('protocol', `a frame of term ${term} on a link of term ${accepted.term}`);
       return false;
     }
-    const verdict = channels.receive(frame.channel, Number(frame.sequence));
-    if (verdict === 'gap')
+    const disposition = channels.receive(frame.channel, Number(frame.sequence));
+    if (disposition === 'gap')
       accepted.connection.close('protocol', `frame ${frame.sequence} of channel ${frame.channel} is not the next one`);
-    return verdict === 'deliver' && term === accepted.term;
+    return disposition === 'deliver' && term === accepted.term;
   }
 
   #deliver({ caller, connection, id: connectionId, nodeId, remoteIp }: AcceptedLink, frame: link.AgentFrame): void {
@@ -392,7 +392,7 @@ export class LinkAcceptor {
   #onClosed(accepted: AcceptedLink, reason: LinkCloseReason, detail: string): void {
     this.#links.delete(accepted.id);
     this.#masters?.unsubscribe(accepted.connection);
-    this.#line.drop(accepted.id);
+    this.#registrations.drop(accepted.id);
     if (this.#links.size === 0) {
       clearInterval(this.#sweep);
       this.#sweep = undefined;
@@ -419,7 +419,7 @@ export class LinkAcceptor {
   }
 }
 
-function refusalOf(
+function validateHello(
   hello: link.Hello,
   leadership: LinkLeadership,
   nodeId: string | undefined,
@@ -436,7 +436,7 @@ function refusalOf(
       ? { code: 'NOT_LEADER', message: leadership.message }
       : { code: 'NOT_LEADER', message: leadership.message, leader: leadership.leader };
   const known = hello.cluster_id || leadership.clusterId;
-  const isVouchedFor = nodeId !== undefined && leadership.isSuccessorOf?.(known) === true;
+  const isCertified = nodeId !== undefined && leadership.isSuccessorOf?.(known) === true;
   const succeeds = known !== leadership.clusterId && leadership.succeeds?.(known) === true;
   const isFollowing = succeeds && hello.successor_id === leadership.clusterId;
   if (succeeds && !isFollowing)
@@ -447,7 +447,7 @@ function refusalOf(
         'the agent follows when no master of the old one answers; one of an older release needs an upgrade for it',
       succeeds,
     };
-  if (known !== leadership.clusterId && !isVouchedFor && !isFollowing)
+  if (known !== leadership.clusterId && !isCertified && !isFollowing)
     return {
       code: 'CLUSTER',
       message:

@@ -14,7 +14,7 @@ import type { Socket } from 'node:net';
 import type { Clock } from '../../base/clock.js';
 import { type Random, shuffle } from '../../base/random.js';
 import type { Logger } from '../../base/system/logger.js';
-import { timerDelay } from '../../base/timer-delay.js';
+import { clampTimerDelay } from '../../base/timer-delay.js';
 import { hostAndPort } from '../../net/address.js';
 import type { MasterList } from '../../net/learned-masters.js';
 import { isEncrypted } from '../../net/peer.js';
@@ -23,9 +23,9 @@ import type * as link from '../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { Channels } from './channels.js';
 import { FailedAttempts } from './failed-attempts.js';
-import { LeaderWatch, type Reached } from './leader-watch.js';
+import { LeaderWatch, type OpenMasterConnection } from './leader-watch.js';
 import { LinkConnection, type LinkConnectionObserver } from './link-connection.js';
-import { ASKS_TO_BE_HELD, type Dialed, dialLink } from './link-dial.js';
+import { RELAY_OPT_IN_HEADERS, type UpgradedSocket, dialLink } from './link-dial.js';
 import {
   type AgentFrameBody,
   DEFAULT_LINK_LIMITS,
@@ -34,7 +34,7 @@ import {
   type LinkLimits,
   MASTERS_CAPABILITY,
 } from './link-protocol.js';
-import { Succession } from './succession.js';
+import { RestoredClusterCheck } from './succession.js';
 
 export interface LinkClientObserver {
   /**
@@ -90,11 +90,11 @@ const GOOD_LINK_MS = 5_000;
  * Cap on reconnect jitter, as a fraction of the ping timeout. The leader may still be alive and counting from an old
  * pong.
  */
-const LONGEST_SPREAD = 0.6;
+const MAX_JITTER_FRACTION = 0.6;
 /** How long `close` waits for the master to read the last frames. */
 const CLOSE_GRACE_MS = 1_000;
 
-const NOBODY_YET: LinkConnectionObserver = { onRecord: () => undefined, onClosed: () => undefined };
+const NOOP_OBSERVER: LinkConnectionObserver = { onRecord: () => undefined, onClosed: () => undefined };
 
 interface LiveLink {
   readonly connection: LinkConnection;
@@ -149,7 +149,7 @@ export class LinkClient {
   #noticedTerm = 0;
   readonly #watch: LeaderWatch;
   readonly #attempts: FailedAttempts;
-  readonly #succession: Succession;
+  readonly #restoredCluster: RestoredClusterCheck;
   /**
    * The restored cluster to move to. Valid only for the next attempt, because the check of the other masters goes
    * stale.
@@ -161,7 +161,7 @@ export class LinkClient {
     this.#configured = shuffle([...options.masters], options.random);
     this.#masters = [...this.#configured, ...this.#learnedOnly()];
     this.#attempts = new FailedAttempts(options.clock, options.logger);
-    this.#succession = new Succession(() => this.#masters);
+    this.#restoredCluster = new RestoredClusterCheck(() => this.#masters);
     this.#limits = { ...DEFAULT_LINK_LIMITS, ...options.limits };
     this.#noticeTimeoutMs = options.noticeTimeoutMs ?? 1_000;
     this.#watch = new LeaderWatch({
@@ -223,7 +223,7 @@ export class LinkClient {
     this.#abandonDial?.();
     const connection = this.#live?.connection;
     if (connection === undefined) return;
-    const gone = connection.whenGone();
+    const gone = connection.whenClosed();
     connection.close('closed', 'the agent is shutting down');
     let timer: NodeJS.Timeout | undefined;
     const late = new Promise<void>((resolve) => {
@@ -300,7 +300,7 @@ export class LinkClient {
     const waitMs = this.#notBeforeMs - this.#options.clock.now().monotonicMs;
     if (waitMs > 0) {
       clearTimeout(this.#timer);
-      this.#timer = setTimeout(() => this.#connect(), timerDelay(waitMs + 1));
+      this.#timer = setTimeout(() => this.#connect(), clampTimerDelay(waitMs + 1));
       return;
     }
     const address = this.#redirect ?? this.#masters[this.#next % this.#masters.length] ?? '';
@@ -308,14 +308,14 @@ export class LinkClient {
     this.#dialed = address;
     const { trust } = this.#options;
     // An agent with only one known master does not use the relay, or it would lose the leader when that standby fails.
-    const headers = this.#masters.length > 1 ? ASKS_TO_BE_HELD : undefined;
+    const headers = this.#masters.length > 1 ? RELAY_OPT_IN_HEADERS : undefined;
     this.#abandonDial = dialLink(address, { timeoutMs: this.#limits.helloTimeoutMs, trust, headers }, (outcome) => {
       this.#abandonDial = undefined;
       if (outcome.kind === 'connected') this.#onConnected(address, outcome);
       else if (outcome.kind === 'redirect') this.#followRedirect(outcome.address);
       else {
-        if (outcome.status !== undefined) this.#succession.noteAnswer(address, undefined);
-        else this.#succession.noteSilence(address);
+        if (outcome.status !== undefined) this.#restoredCluster.noteAnswer(address, undefined);
+        else this.#restoredCluster.noteSilence(address);
         this.#successorId = undefined;
         this.#attempts.note(address, outcome.detail);
         this.#retry();
@@ -323,15 +323,15 @@ export class LinkClient {
     });
   }
 
-  #onConnected(address: string, { head, isHeld, socket }: Dialed): void {
+  #onConnected(address: string, { head, isHeld, socket }: UpgradedSocket): void {
     const { clock } = this.#options;
-    const connection = new LinkConnection({ socket, head, limits: this.#limits, clock, observer: NOBODY_YET });
+    const connection = new LinkConnection({ socket, head, limits: this.#limits, clock, observer: NOOP_OBSERVER });
     this.#begin({ address, connection, isHeld, socket });
   }
 
-  #begin({ address, connection, isHeld, socket }: Reached): void {
+  #begin({ address, connection, isHeld, socket }: OpenMasterConnection): void {
     const { clock, trust } = this.#options;
-    this.#succession.noteAnswer(address, undefined);
+    this.#restoredCluster.noteAnswer(address, undefined);
     const live: LiveLink = {
       connection,
       isHeld,
@@ -356,10 +356,10 @@ export class LinkClient {
       () => connection.close('handshake-timeout', 'no Welcome came'),
       this.#limits.helloTimeoutMs,
     );
-    this.#sayHello(live);
+    this.#sendHello(live);
   }
 
-  #sayHello({ connection, successorId }: LiveLink): void {
+  #sendHello({ connection, successorId }: LiveLink): void {
     const hello = { ...this.#options.hello(), min_version: LINK_VERSION.min, max_version: LINK_VERSION.max };
     const following = successorId === undefined ? {} : { successor_id: successorId, highest_term: undefined };
     const capabilities = this.#options.discovery && { capabilities: [MASTERS_CAPABILITY] };
@@ -382,7 +382,7 @@ export class LinkClient {
     live.heldSilenceMs = silence_ms;
     if (anew !== undefined) {
       this.#endLink(live, 'term-over', anew);
-      this.#sayHello(live);
+      this.#sendHello(live);
     }
     this.#watchIdle(live);
   }
@@ -403,7 +403,7 @@ export class LinkClient {
     live.welcome = welcome;
     this.#spreadMs = welcome.reconnect_jitter_ms ?? 0;
     this.#attempts.forget();
-    this.#succession.forget();
+    this.#restoredCluster.forget();
     live.upSinceMs = this.#options.clock.now().monotonicMs;
     this.#redirects = 0;
     this.#redirect = undefined;
@@ -426,7 +426,7 @@ export class LinkClient {
 
   /** If the standby that carries the link fails, the client dials all other masters, then the leader behind it. */
   #setLastResort(live: LiveLink, { master_info: { address } }: link.Welcome): void {
-    this.#askLast(live.address);
+    this.#retryLast(live.address);
     this.#lastResort = address && { address: addressOf(address), after: this.#next + this.#masters.length };
   }
 
@@ -434,7 +434,7 @@ export class LinkClient {
    * Moves `address` to the end of the retry order. If that standby hangs, retrying it first would use up the remaining
    * ping timeout.
    */
-  #askLast(address: string): void {
+  #retryLast(address: string): void {
     const { length } = this.#masters;
     const at = this.#masters.indexOf(address);
     if (at >= 0) this.#next += (at - (this.#next % length) + length) % length;
@@ -442,7 +442,7 @@ export class LinkClient {
 
   #onRefused(live: LiveLink, refused: link.Refused): void {
     const { leader } = refused;
-    this.#succession.noteAnswer(live.address, refused.cluster_id);
+    this.#restoredCluster.noteAnswer(live.address, refused.cluster_id);
     if (this.#mayFollow(live, refused)) {
       this.#successorId = refused.cluster_id;
       this.#redirect = live.address;
@@ -458,7 +458,7 @@ export class LinkClient {
   #mayFollow({ address }: LiveLink, { cluster_id: newId, succeeds }: link.Refused): boolean {
     const { cluster_id: oldId } = this.#options.hello();
     if (succeeds !== true || !newId || oldId === undefined) return false;
-    const mayFollow = this.#succession.onOffer({ address, oldId, newId });
+    const mayFollow = this.#restoredCluster.onOffer({ address, oldId, newId });
     // Reduce the backoff, so that the other masters are checked soon even after a long outage.
     if (!mayFollow) this.#failures = Math.min(this.#failures, 1);
     return mayFollow;
@@ -469,32 +469,32 @@ export class LinkClient {
       live.connection.close('protocol', 'only master frames may follow Welcome');
       return;
     }
-    const verdict = live.channels.receive(frame.channel, Number(frame.sequence));
-    if (verdict === 'gap')
+    const disposition = live.channels.receive(frame.channel, Number(frame.sequence));
+    if (disposition === 'gap')
       live.connection.close('protocol', `frame ${frame.sequence} of channel ${frame.channel} is not the next one`);
     else if (Number(frame.term) > Number(welcome.term))
       live.connection.close('protocol', `a frame of term ${frame.term} on a link of term ${welcome.term}`);
-    else if (verdict === 'deliver' && Number(frame.term) === Number(welcome.term))
+    else if (disposition === 'deliver' && Number(frame.term) === Number(welcome.term))
       this.#options.observer.onFrame(frame.channel, frame);
   }
 
   // Enforces the inactivity timeout. The timer rechecks at the earliest possible expiry instead of being reset by every
   // frame.
-  #watchIdle(live: LiveLink, hasLookedAgain = false): void {
+  #watchIdle(live: LiveLink, isRecheck = false): void {
     if (this.#live !== live) return;
     clearTimeout(this.#timer);
     const never = Number.POSITIVE_INFINITY;
     const idleMs = Math.min(live.heldSilenceMs ?? never, (live.welcome?.total_ping_timeout_seconds ?? never) * 1000);
     const silentMs = this.#options.clock.now().monotonicMs - live.connection.lastReceivedMs;
-    if (silentMs < idleMs) this.#timer = setTimeout(() => this.#watchIdle(live), timerDelay(idleMs - silentMs + 1));
+    if (silentMs < idleMs) this.#timer = setTimeout(() => this.#watchIdle(live), clampTimerDelay(idleMs - silentMs + 1));
     // This process may have been stalled, so read pending input first.
-    else if (!hasLookedAgain) setImmediate(() => this.#watchIdle(live, true));
+    else if (!isRecheck) setImmediate(() => this.#watchIdle(live, true));
     else live.connection.close('idle', `nothing was received for ${Math.round(idleMs)} ms`);
   }
 
   #endLink(live: LiveLink, reason: LinkCloseReason, detail: string): void {
     if (live.welcome === undefined) return;
-    const spreadMs = Math.min(this.#spreadMs, live.welcome.total_ping_timeout_seconds * 1000 * LONGEST_SPREAD);
+    const spreadMs = Math.min(this.#spreadMs, live.welcome.total_ping_timeout_seconds * 1000 * MAX_JITTER_FRACTION);
     live.welcome = undefined;
     live.successorId = undefined;
     live.channels = new Channels();

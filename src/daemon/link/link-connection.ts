@@ -12,7 +12,7 @@ export interface LinkConnectionObserver {
   /** Delivers a decoded record. `size` is its encoded length in bytes. */
   onRecord(record: LinkRecord, size: number): void;
   /** Called before decoding. Return true to take the raw bytes and decode them later with `decodeRecord`. */
-  keepsUnread?(bytes: Uint8Array): boolean;
+  defersDecoding?(bytes: Uint8Array): boolean;
   onClosed(reason: LinkCloseReason, detail: string): void;
 }
 
@@ -45,7 +45,7 @@ type Reader = Pick<LinkConnection, 'close' | 'observer'>;
 
 /** Decodes a record and delivers it to the link's observer, unless the observer defers decoding. */
 export function readRecord(link: Reader, bytes: Uint8Array): void {
-  const record = link.observer.keepsUnread?.(bytes) === true ? undefined : decodeRecord(link, bytes);
+  const record = link.observer.defersDecoding?.(bytes) === true ? undefined : decodeRecord(link, bytes);
   if (record !== undefined) link.observer.onRecord(record, bytes.length);
 }
 

@@ -5,10 +5,10 @@
 import type { Socket } from 'node:net';
 import { DEFAULT_MASTER_PORT, splitAddress } from '../../net/address.js';
 import { dialHttp } from '../../net/dial.js';
-import { PLAIN_REFUSAL, type Trust } from '../../net/trust.js';
-import { HOLD_HEADER, LINK_PATH, LINK_UPGRADE_PROTOCOL } from './link-protocol.js';
+import { HTTPS_REQUIRED_MESSAGE, type Trust } from '../../net/trust.js';
+import { RELAY_HEADER, LINK_PATH, LINK_UPGRADE_PROTOCOL } from './link-protocol.js';
 
-export interface Dialed {
+export interface UpgradedSocket {
   readonly socket: Socket;
   readonly head: Buffer;
   /** True if the master acts as a relay and keeps the connection across leader changes. */
@@ -16,7 +16,7 @@ export interface Dialed {
 }
 
 export type DialOutcome =
-  | ({ readonly kind: 'connected' } & Dialed)
+  | ({ readonly kind: 'connected' } & UpgradedSocket)
   /** HOST:PORT of another master. */
   | { readonly kind: 'redirect'; readonly address: string }
   /** `status` is set if a server responded but rejected the upgrade. */
@@ -30,7 +30,7 @@ export interface DialOptions {
 }
 
 /** Headers with which an agent opts in to the relay. */
-export const ASKS_TO_BE_HELD = { [HOLD_HEADER]: '1' };
+export const RELAY_OPT_IN_HEADERS = { [RELAY_HEADER]: '1' };
 
 /**
  * Connects to `address` (HOST:PORT or [IPV6]:PORT). Returns a function that cancels the attempt without reporting an
@@ -47,7 +47,7 @@ export function dialLink(
     headers: { Connection: 'Upgrade', Upgrade: LINK_UPGRADE_PROTOCOL, ...headers },
   });
   let settled = false;
-  const settle = (outcome: DialOutcome | undefined) => {
+  const finish = (outcome: DialOutcome | undefined) => {
     if (settled) return;
     settled = true;
     clearTimeout(timer);
@@ -55,27 +55,27 @@ export function dialLink(
     if (outcome !== undefined) onOutcome(outcome);
   };
   const onRefusal = (status: number | undefined, text: string) =>
-    settle({ kind: 'failed', detail: refusalOf(status, text, trust?.keys !== undefined), status });
-  const timer = setTimeout(() => settle({ kind: 'failed', detail: `no answer within ${timeoutMs} ms` }), timeoutMs);
-  request.on('error', (error) => settle({ kind: 'failed', detail: causeOf(error) }));
+    finish({ kind: 'failed', detail: describeRejection(status, text, trust?.keys !== undefined), status });
+  const timer = setTimeout(() => finish({ kind: 'failed', detail: `no answer within ${timeoutMs} ms` }), timeoutMs);
+  request.on('error', (error) => finish({ kind: 'failed', detail: causeOf(error) }));
   request.on('upgrade', (response, socket, head) =>
-    settle({ kind: 'connected', socket, head, isHeld: response.headers[HOLD_HEADER] !== undefined }),
+    finish({ kind: 'connected', socket, head, isHeld: response.headers[RELAY_HEADER] !== undefined }),
   );
   request.on('response', (response) => {
     const redirect = response.statusCode === 307 ? hostAndPort(response.headers.location) : undefined;
-    if (redirect !== undefined) settle({ kind: 'redirect', address: redirect });
+    if (redirect !== undefined) finish({ kind: 'redirect', address: redirect });
     else response.setEncoding('utf8').once('data', (text: string) => onRefusal(response.statusCode, text));
     response.once('end', () => onRefusal(response.statusCode, ''));
   });
   request.end();
-  return () => settle(undefined);
+  return () => finish(undefined);
 }
 
 /** Explains a rejected upgrade to the operator. A 403 can only come from the master's Host header check. */
-function refusalOf(status: number | undefined, text: string, hasJoined: boolean): string {
+function describeRejection(status: number | undefined, text: string, hasJoined: boolean): string {
   if (status === 401 && hasJoined)
     return "it does not take this agent's certificate, which was revoked or is of another cluster: move `security` out of the work directory, and start with a new --token";
-  if (status === 401 || text === PLAIN_REFUSAL)
+  if (status === 401 || text === HTTPS_REQUIRED_MESSAGE)
     return 'its cluster takes only agents that have joined: mesoctl agent join HOST:PORT --token TOKEN';
   if (status !== 403) return `no master that agents can join: it answered ${status}`;
   return 'it does not go by this name: use its IP address, or start it with --hostname or --allowed-hosts';

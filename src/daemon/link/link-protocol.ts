@@ -12,7 +12,7 @@ export const LINK_UPGRADE_PROTOCOL = 'mesoctl-link/1';
 export const LINK_PATH = '/api/mesoctl/link';
 
 /** In an Upgrade request, this header opts in to the relay. In the 101 response, it confirms that the master relays. */
-export const HOLD_HEADER = 'mesoctl-hold';
+export const RELAY_HEADER = 'mesoctl-hold';
 
 /** In `Hello.capabilities`: the agent understands `MastersNotice`. Older agents close the link on an unknown record. */
 export const MASTERS_CAPABILITY = 'masters';
@@ -39,8 +39,8 @@ export const DEFAULT_LINK_LIMITS: LinkLimits = {
 };
 
 /** Returns the 101 Switching Protocols response. */
-export function switchingTo(protocol: string, { holds = false } = {}): string {
-  const held = holds ? `${HOLD_HEADER}: 1\r\n` : '';
+export function switchingProtocolsResponse(protocol: string, { holds = false } = {}): string {
+  const held = holds ? `${RELAY_HEADER}: 1\r\n` : '';
   return `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${protocol}\r\n${held}\r\n`;
 }
 

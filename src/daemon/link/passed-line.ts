@@ -15,21 +15,21 @@ import type { LinkCloseReason } from './link-protocol.js';
  * One direction of a link, from Hello until it closes. Records are forwarded unchanged, and neither side sends after
  * `end`.
  */
-export interface Passage {
+export interface LinkDirection {
   /** Forwards one encoded `LinkRecord`. */
   pass(payload: Uint8Array): void;
   end(reason: LinkCloseReason, detail: string): void;
 }
 
-/** Its `Passage` methods deliver the agent's records to the acceptor. */
-export class PassedLine implements Passage {
-  readonly #toAgent: Passage;
+/** Its `LinkDirection` methods deliver the agent's records to the acceptor. */
+export class RelayedLink implements LinkDirection {
+  readonly #toAgent: LinkDirection;
   readonly #clock: Clock;
   readonly observer: LinkConnectionObserver;
   isClosed = false;
   lastReceivedMs: number;
 
-  constructor(toAgent: Passage, clock: Clock, observer: LinkConnectionObserver) {
+  constructor(toAgent: LinkDirection, clock: Clock, observer: LinkConnectionObserver) {
     this.#toAgent = toAgent;
     this.#clock = clock;
     this.observer = observer;

@@ -131,7 +131,7 @@ export class RecordConnection {
    * Resolves when the socket has closed, which after `close` means that the peer has read everything. Exiting earlier
    * with unread input resets the connection, and the peer may lose the last records.
    */
-  whenGone(): Promise<void> {
+  whenClosed(): Promise<void> {
     return new Promise((resolve) => {
       if (this.#socket.closed) resolve();
       else this.#socket.once('close', () => resolve());

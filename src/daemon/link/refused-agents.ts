@@ -5,7 +5,7 @@
 import type { Clock } from '../../base/clock.js';
 import type { Logger } from '../../base/system/logger.js';
 import type * as link from '../../wire/gen/mesoctl-link.js';
-import { Reminder } from './reminder.js';
+import { LogRateLimiter } from './reminder.js';
 
 const CAUSES: Readonly<Partial<Record<link.Refused_Code, string>>> = {
   CLUSTER:
@@ -15,10 +15,10 @@ const CAUSES: Readonly<Partial<Record<link.Refused_Code, string>>> = {
   VERSION: 'agents of another release ask to join, which this master does not understand',
 };
 
-export class RefusedAgents {
+export class RejectedAgentLog {
   readonly #clock: Clock;
   readonly #logger: Logger;
-  readonly #reminders = new Map<link.Refused_Code, Reminder>();
+  readonly #reminders = new Map<link.Refused_Code, LogRateLimiter>();
 
   constructor(clock: Clock, logger: Logger) {
     this.#clock = clock;
@@ -29,7 +29,7 @@ export class RefusedAgents {
     const cause = CAUSES[code];
     // An agent that is offered a restored cluster retries shortly and is then accepted.
     if (cause === undefined || succeeds === true) return;
-    const reminder = this.#reminders.get(code) ?? new Reminder(this.#clock);
+    const reminder = this.#reminders.get(code) ?? new LogRateLimiter(this.#clock);
     this.#reminders.set(code, reminder);
     if (reminder.isDue()) this.#logger.warn({ from: remoteIp, reason: message }, cause);
   }

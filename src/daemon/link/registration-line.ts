@@ -7,7 +7,7 @@
  * other frame of a channel overtakes its registration.
  */
 
-export interface Registration {
+export interface QueuedRegistration {
   readonly connectionId: number;
   readonly channel: number;
   /** Size of the record, used as an estimate of its processing cost. */
@@ -16,11 +16,11 @@ export interface Registration {
 }
 
 /** Limits of one batch, about 5 ms of work. A single registration may exceed them. */
-export const LOT = { count: 32, bytes: 64 * 1024 };
+export const BATCH_LIMIT = { count: 32, bytes: 64 * 1024 };
 /** A busy master still admits one batch per interval, so that agents can reregister under any load. */
 export const BUSY_INTERVAL_MS = 10;
 /** Maximum number of overdue batches admitted together when a tick took longer than `BUSY_INTERVAL_MS`. */
-export const MOST_LOTS = 3;
+export const MAX_BATCHES_PER_TICK = 3;
 /**
  * Queue limits, above which the oldest entries are admitted immediately. The count limit covers the memory overhead of
  * small entries.
@@ -28,22 +28,22 @@ export const MOST_LOTS = 3;
 export const MAX_WAITING_BYTES = 512 * 1024 * 1024;
 export const MAX_WAITING_COUNT = 200_000;
 
-interface Place {
-  registration: Registration;
+interface Entry {
+  registration: QueuedRegistration;
 }
 
-export class RegistrationLine {
+export class RegistrationQueue {
   readonly #isBusy: () => boolean;
-  readonly #places = new Set<Place>();
+  readonly #entries = new Set<Entry>();
   /** The iterator is reused, because a new one would scan all deleted entries of the Set. */
-  #front = this.#places.values();
-  readonly #byConnection = new Map<number, Map<number, Place>>();
+  #front = this.#entries.values();
+  readonly #byConnection = new Map<number, Map<number, Entry>>();
   #waitingBytes = 0;
   /** Remaining budget of the current batch. */
-  #room = { ...LOT };
+  #budget = { ...BATCH_LIMIT };
   /** Timer that refills the budget while the master is busy. */
   #pause: NodeJS.Timeout | undefined;
-  #nextTurn: NodeJS.Immediate | undefined;
+  #nextTick: NodeJS.Immediate | undefined;
 
   /** `isBusy` reports whether the master has a backlog. It is called once per tick. */
   constructor(isBusy: () => boolean) {
@@ -51,85 +51,85 @@ export class RegistrationLine {
   }
 
   get length(): number {
-    return this.#places.size;
+    return this.#entries.size;
   }
 
   /** Enqueues a registration. It is admitted immediately if the queue is empty and this tick has budget left. */
-  join(registration: Registration): void {
+  join(registration: QueuedRegistration): void {
     const { bytes, channel, connectionId } = registration;
-    const ofConnection = this.#byConnection.get(connectionId) ?? new Map<number, Place>();
+    const ofConnection = this.#byConnection.get(connectionId) ?? new Map<number, Entry>();
     const held = ofConnection.get(channel);
-    const place = held ?? { registration };
+    const entry = held ?? { registration };
     this.#waitingBytes += bytes - (held?.registration.bytes ?? 0);
-    place.registration = registration;
-    this.#byConnection.set(connectionId, ofConnection.set(channel, place));
-    this.#places.add(place);
-    this.#admitLot();
+    entry.registration = registration;
+    this.#byConnection.set(connectionId, ofConnection.set(channel, entry));
+    this.#entries.add(entry);
+    this.#admitBatch();
   }
 
   /** Admits the channel's queued registration now, if any, so that a later frame cannot overtake it. */
-  hurry(connectionId: number, channel: number): void {
-    const place = this.#byConnection.get(connectionId)?.get(channel);
-    if (place !== undefined) this.#admit(place);
+  admitNow(connectionId: number, channel: number): void {
+    const entry = this.#byConnection.get(connectionId)?.get(channel);
+    if (entry !== undefined) this.#admit(entry);
   }
 
   /** Discards the queued registrations of one channel, or of the whole connection. */
   drop(connectionId: number, channel?: number): void {
-    const places = this.#byConnection.get(connectionId);
-    const dropped = channel === undefined ? places?.values() : [places?.get(channel)];
-    for (const place of dropped ?? []) if (place !== undefined) this.#leave(place);
+    const entries = this.#byConnection.get(connectionId);
+    const dropped = channel === undefined ? entries?.values() : [entries?.get(channel)];
+    for (const entry of dropped ?? []) if (entry !== undefined) this.#remove(entry);
   }
 
-  #admitLot(): void {
-    this.#nextTurn ??= setImmediate(() => this.#onTurn());
-    while (this.#places.size > 0 && (this.#hasRoom || this.#isOverfull)) {
-      const { value: place } = this.#front.next();
-      if (place === undefined) this.#front = this.#places.values();
-      else this.#admit(place);
+  #admitBatch(): void {
+    this.#nextTick ??= setImmediate(() => this.#onTick());
+    while (this.#entries.size > 0 && (this.#hasBudget || this.#isOverfull)) {
+      const { value: entry } = this.#front.next();
+      if (entry === undefined) this.#front = this.#entries.values();
+      else this.#admit(entry);
     }
   }
 
-  get #hasRoom(): boolean {
-    return this.#room.count > 0 && this.#room.bytes > 0;
+  get #hasBudget(): boolean {
+    return this.#budget.count > 0 && this.#budget.bytes > 0;
   }
 
   get #isOverfull(): boolean {
-    return this.#waitingBytes > MAX_WAITING_BYTES || this.#places.size > MAX_WAITING_COUNT;
+    return this.#waitingBytes > MAX_WAITING_BYTES || this.#entries.size > MAX_WAITING_COUNT;
   }
 
-  #onTurn(): void {
-    this.#nextTurn = undefined;
-    const hasWaiting = this.#places.size > 0;
-    if (hasWaiting && this.#isBusy()) this.#pause ??= this.#makeRoomLater();
-    else this.#makeRoom(1);
-    if (hasWaiting) this.#admitLot();
+  #onTick(): void {
+    this.#nextTick = undefined;
+    const hasWaiting = this.#entries.size > 0;
+    if (hasWaiting && this.#isBusy()) this.#pause ??= this.#refillLater();
+    else this.#refill(1);
+    if (hasWaiting) this.#admitBatch();
   }
 
-  #makeRoomLater(): NodeJS.Timeout {
+  #refillLater(): NodeJS.Timeout {
     const sinceMs = performance.now();
     return setTimeout(() => {
       const due = Math.floor((performance.now() - sinceMs) / BUSY_INTERVAL_MS);
-      this.#makeRoom(Math.min(Math.max(due, 1), MOST_LOTS));
+      this.#refill(Math.min(Math.max(due, 1), MAX_BATCHES_PER_TICK));
     }, BUSY_INTERVAL_MS);
   }
 
-  #makeRoom(lots: number): void {
+  #refill(batches: number): void {
     clearTimeout(this.#pause);
     this.#pause = undefined;
-    this.#room = { count: lots * LOT.count, bytes: lots * LOT.bytes };
+    this.#budget = { count: batches * BATCH_LIMIT.count, bytes: batches * BATCH_LIMIT.bytes };
   }
 
-  #admit(place: Place): void {
-    this.#leave(place);
-    this.#room.count -= 1;
-    this.#room.bytes -= place.registration.bytes;
-    place.registration.admit();
+  #admit(entry: Entry): void {
+    this.#remove(entry);
+    this.#budget.count -= 1;
+    this.#budget.bytes -= entry.registration.bytes;
+    entry.registration.admit();
   }
 
-  #leave(place: Place): void {
-    const { bytes, channel, connectionId } = place.registration;
+  #remove(entry: Entry): void {
+    const { bytes, channel, connectionId } = entry.registration;
     const ofConnection = this.#byConnection.get(connectionId);
-    this.#places.delete(place);
+    this.#entries.delete(entry);
     this.#waitingBytes -= bytes;
     ofConnection?.delete(channel);
     if (ofConnection?.size === 0) this.#byConnection.delete(connectionId);

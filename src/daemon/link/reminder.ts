@@ -3,7 +3,7 @@ import type { Clock } from '../../base/clock.js';
 
 const INTERVAL_MS = 60_000;
 
-export class Reminder {
+export class LogRateLimiter {
   readonly #clock: Clock;
   #nextMs = Number.NEGATIVE_INFINITY;
 

@@ -7,10 +7,10 @@
 /** Marks a master that responded without a cluster id, and so may belong to the old cluster. */
 const UNKNOWN = Symbol('unknown');
 
-export class Succession {
+export class RestoredClusterCheck {
   readonly #masters: () => readonly string[];
   /** Reported cluster id by address. Undefined means no response, and '' a master without a cluster. */
-  readonly #heard = new Map<string, string | undefined | typeof UNKNOWN>();
+  readonly #reported = new Map<string, string | undefined | typeof UNKNOWN>();
   #offeredId: string | undefined;
 
   constructor(masters: () => readonly string[]) {
@@ -18,38 +18,38 @@ export class Succession {
   }
 
   noteSilence(address: string): void {
-    this.#heard.set(address, undefined);
+    this.#reported.set(address, undefined);
   }
 
   /** Records a master's response. `clusterId` is undefined if it reported none. */
   noteAnswer(address: string, clusterId: string | undefined): void {
-    this.#heard.set(address, clusterId ?? UNKNOWN);
+    this.#reported.set(address, clusterId ?? UNKNOWN);
   }
 
   /**
    * Records that `address` claims to lead `newId`, restored from `oldId`. Returns whether the agent may move now;
    * otherwise it keeps trying the other masters.
    */
-  onOffer({ address, oldId, newId }: Offer): boolean {
+  onOffer({ address, oldId, newId }: RestoredClusterClaim): boolean {
     // Earlier responses may predate the loss of the old masters.
-    if (newId !== this.#offeredId) this.#heard.clear();
+    if (newId !== this.#offeredId) this.#reported.clear();
     this.#offeredId = newId;
-    this.#heard.set(address, newId);
-    if (!this.#masters().every((master) => this.#heard.has(master))) return false;
-    const isOldAlive = [...this.#heard.values()].some((word) => word === UNKNOWN || word === oldId);
+    this.#reported.set(address, newId);
+    if (!this.#masters().every((master) => this.#reported.has(master))) return false;
+    const isOldAlive = [...this.#reported.values()].some((id) => id === UNKNOWN || id === oldId);
     // Start another round, because the old master may be gone by then.
-    if (isOldAlive) this.#heard.clear();
+    if (isOldAlive) this.#reported.clear();
     return !isOldAlive;
   }
 
   /** Resets the state after a master has accepted the agent. */
   forget(): void {
-    this.#heard.clear();
+    this.#reported.clear();
     this.#offeredId = undefined;
   }
 }
 
-export interface Offer {
+export interface RestoredClusterClaim {
   readonly address: string;
   readonly oldId: string;
   readonly newId: string;

@@ -10,9 +10,9 @@ import type { Clock } from '../../base/clock.js';
 import { messageOf } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
 import type { KeyRing } from '../../net/key-ring.js';
-import { createHttpServer, listenIn } from '../../net/listen.js';
+import { createHttpServer, listenOnUnixSocket } from '../../net/listen.js';
 import { type Caller, ROOT_PRINCIPAL } from '../../security/caller.js';
-import { issueTicket, MASTERS } from '../../security/tickets/tickets.js';
+import { issueTicket, MASTERS_AUDIENCE } from '../../security/tickets/tickets.js';
 import { registerLocalMaster } from '../security/local-masters.js';
 
 export interface AdminSocketOptions {
@@ -39,7 +39,7 @@ const ADMIN: Caller = { proof: 'ticket', principal: ROOT_PRINCIPAL, level: 'admi
 export async function openAdminSocket(options: AdminSocketOptions): Promise<() => Promise<void>> {
   const { logger, path } = options;
   const server = createHttpServer({ requestTimeout: 5_000 }, (request, response) => {
-    answer(options, request, response).catch((error: unknown) => {
+    handleRequest(options, request, response).catch((error: unknown) => {
       logger.error({ error: messageOf(error) }, 'no ticket for an admin');
       response.destroy();
     });
@@ -53,7 +53,7 @@ export async function openAdminSocket(options: AdminSocketOptions): Promise<() =
     );
   }
   try {
-    await listenIn(server, dirname(path), basename(path));
+    await listenOnUnixSocket(server, dirname(path), basename(path));
   } catch (error) {
     logger.error({ path, error: messageOf(error) }, 'sudo mesoctl does not work here: its socket cannot be made');
   }
@@ -65,7 +65,7 @@ export async function openAdminSocket(options: AdminSocketOptions): Promise<() =
     });
 }
 
-async function answer(
+async function handleRequest(
   { clock, keys, master, names = [] }: AdminSocketOptions,
   { method, url }: IncomingMessage,
   response: ServerResponse,
@@ -76,7 +76,7 @@ async function answer(
   }
   const { identity } = keys;
   const { expiresAtMs, ticket } = await issueTicket(ADMIN, {
-    audience: MASTERS,
+    audience: MASTERS_AUDIENCE,
     identity,
     nowMs: clock.now().unixMs,
   });

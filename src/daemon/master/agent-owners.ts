@@ -8,34 +8,34 @@
  */
 import { messageOf } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
-import type { RecordBook } from './registry/record-book.js';
+import type { RecordStore } from './registry/record-book.js';
 
 const KIND = 'agent-owner';
 
 export class AgentOwners {
-  readonly #records: RecordBook;
+  readonly #records: RecordStore;
   readonly #logger: Logger;
   /** Owner node ids that are not persisted yet, by agent id. */
   readonly #claims = new Map<string, string>();
-  readonly #underWay = new Set<string>();
+  readonly #pendingWrites = new Set<string>();
 
-  constructor(records: RecordBook, logger: Logger) {
+  constructor(records: RecordStore, logger: Logger) {
     this.#records = records;
     this.#logger = logger;
   }
 
   /** Returns the id of the owning node, or undefined if the agent never registered or did so without a certificate. */
   ownerOf(agentId: string): string | undefined {
-    const kept = this.#records.get(KIND, agentId);
-    return kept === undefined ? this.#claims.get(agentId) : Buffer.from(kept).toString('utf8');
+    const stored = this.#records.get(KIND, agentId);
+    return stored === undefined ? this.#claims.get(agentId) : Buffer.from(stored).toString('utf8');
   }
 
   /** Records `nodeId` as the agent's owner, unless the agent already has one. */
   claim(agentId: string, nodeId: string): void {
-    if (this.#records.get(KIND, agentId) !== undefined || this.#underWay.has(agentId)) return;
+    if (this.#records.get(KIND, agentId) !== undefined || this.#pendingWrites.has(agentId)) return;
     const owner = this.#claims.get(agentId) ?? nodeId;
     this.#claims.set(agentId, owner);
-    this.#underWay.add(agentId);
+    this.#pendingWrites.add(agentId);
     void this.#write(agentId, owner);
   }
 
@@ -64,7 +64,7 @@ export class AgentOwners {
     } catch (error) {
       this.#logger.debug({ agentId, reason: messageOf(error) }, 'the owner of an agent is not written down yet');
     } finally {
-      this.#underWay.delete(agentId);
+      this.#pendingWrites.delete(agentId);
     }
   }
 }

@@ -11,7 +11,7 @@ import { DEFAULT_LINK_LIMITS } from '../link/link-protocol.js';
 import { LinkRelay, type RelayCounts } from '../link/relay/link-relay.js';
 import { relayTimes } from '../link/relay/relay-times.js';
 import type { Exposition } from '../metrics/exposition.js';
-import type { OwnTls } from '../security/own-tls.js';
+import type { OperatorTls } from '../security/own-tls.js';
 import type { SecurityMode } from '../security/security-mode.js';
 import { apiAddressOf } from './identity.js';
 import type { MasterStartOptions } from './master-handle.js';
@@ -33,19 +33,19 @@ export function relaysAgents(
   return security !== 'optional' && (relayAgents ?? security === 'required');
 }
 
-interface Surroundings {
+interface RelayDeps {
   readonly config: MasterConfig;
   readonly logger: Logger;
   readonly options: MasterStartOptions;
-  readonly tls: OwnTls;
+  readonly tls: OperatorTls;
 }
 
 /**
  * Creates the relay. `keys` is set in a secured cluster. In an open cluster with operator-provided certificates, the
  * leader's certificate must match its name, as it must for agents.
  */
-export function createRelay(shell: MasterShell, surroundings: Surroundings, keys: KeyRing | undefined): LinkRelay {
-  const { config, logger, options, tls } = surroundings;
+export function createRelay(shell: MasterShell, deps: RelayDeps, keys: KeyRing | undefined): LinkRelay {
+  const { config, logger, options, tls } = deps;
   const byName = tls.shown && { authorities: tls.authorities, plainToo: tls.takesPlain };
   return new LinkRelay({
     clock: systemClock,
@@ -59,7 +59,7 @@ export function createRelay(shell: MasterShell, surroundings: Surroundings, keys
   });
 }
 
-export function exposeRelay(into: Exposition, { byStandby, held }: RelayCounts): void {
+export function addRelayMetrics(into: Exposition, { byStandby, held }: RelayCounts): void {
   into.add(
     'mesoctl_master_held_links',
     'Connections of agents that this master keeps whoever leads, by state.',

@@ -6,27 +6,27 @@ import { createBufferedRandom, randomUuid } from '../../base/system/random.js';
 import type { Endpoint } from '../../net/address.js';
 import { masterListOf } from '../../net/learned-masters.js';
 import type { AllocatorOptions } from '../../offers/allocator/allocator.js';
-import type { MembersPicture } from '../../raft/node/protocol.js';
+import type { RaftMembersView } from '../../raft/node/protocol.js';
 import type { Approver } from '../../security/rules/approver.js';
 import type { MasterConfig } from '../config/master-config.js';
 import { advertisedAddress } from '../lifecycle/own-address.js';
 import type { SecuredMaster } from './authority/secured-master.js';
-import type { Doorman } from './callers/doorman.js';
+import type { MasterAuthenticator } from './callers/doorman.js';
 import { createMasterCore, type MasterCore } from './core/master-core.js';
-import type { DocumentDesk } from './documents/document-desk.js';
+import type { ResponseCache } from './documents/document-desk.js';
 import { DriverAuthentication } from './drivers/authentication.js';
-import type { DriverParts } from './drivers/drivers.js';
-import type { Sights } from './http/sights.js';
+import type { DriverDeps } from './drivers/drivers.js';
+import type { VisibilityFilters } from './http/sights.js';
 import { createMasterInfo } from './identity.js';
 import type { MasterStartOptions } from './master-handle.js';
 import type { MasterShell } from './master-shell.js';
 import { MasterTerm } from './master-term.js';
 import type { MasterMetrics } from './metrics/master-metrics.js';
-import type { Lineage } from './registry/lineage.js';
+import type { ClusterLineage } from './registry/lineage.js';
 import type { Registry } from './registry/registry.js';
 
 /** The dependencies shared by all terms of a master. */
-export interface TermParts {
+export interface TermDeps {
   readonly config: MasterConfig;
   readonly logger: Logger;
   readonly options: MasterStartOptions;
@@ -34,37 +34,37 @@ export interface TermParts {
   readonly bound: Endpoint;
   readonly allocatorOptions: AllocatorOptions;
   readonly approver: Approver;
-  readonly doorman: Doorman;
-  readonly documents: DocumentDesk;
-  readonly sights: Sights;
+  readonly doorman: MasterAuthenticator;
+  readonly documents: ResponseCache;
+  readonly sights: VisibilityFilters;
   readonly secured: SecuredMaster | undefined;
   readonly metrics: MasterMetrics;
   readonly registry: Pick<Registry, 'propose'>;
-  readonly lineage: Lineage;
+  readonly lineage: ClusterLineage;
   /** Undefined with --no-v0-drivers. */
-  readonly drivers: DriverParts | undefined;
-  members(): Promise<MembersPicture>;
+  readonly drivers: DriverDeps | undefined;
+  members(): Promise<RaftMembersView>;
   acceptedCount(): number;
   onFatal(error: unknown): void;
 }
 
-export function createTerm(owner: MasterShell, parts: TermParts): MasterTerm {
-  const { config, logger, options } = parts;
-  const owners = parts.secured?.owners;
+export function createTerm(owner: MasterShell, deps: TermDeps): MasterTerm {
+  const { config, logger, options } = deps;
+  const owners = deps.secured?.owners;
   // A new id each time: ids of frameworks, agents and offers begin with it and count from 0 in each term.
   const masterInfo = createMasterInfo({
     id: randomUuid(),
-    address: advertisedAddress(config, parts.bound),
+    address: advertisedAddress(config, deps.bound),
     domain: config.domain,
   });
-  const allocator = parts.metrics.createAllocator(parts.allocatorOptions, () => core.view.allocationDueMs);
+  const allocator = deps.metrics.createAllocator(deps.allocatorOptions, () => core.view.allocationDueMs);
   const core: MasterCore = createMasterCore({
     config,
     masterInfo,
     allocator,
-    approver: parts.approver,
+    approver: deps.approver,
     random: createBufferedRandom(),
-    startedAt: parts.startedAt,
+    startedAt: deps.startedAt,
     ownerOf: owners && ((agentId) => owners.ownerOf(agentId)),
   });
   return new MasterTerm({
@@ -74,28 +74,28 @@ export function createTerm(owner: MasterShell, parts: TermParts): MasterTerm {
     masterInfo,
     core,
     allocator,
-    registry: parts.registry,
-    lineage: parts.lineage,
-    documents: parts.documents,
-    sights: parts.sights,
+    registry: deps.registry,
+    lineage: deps.lineage,
+    documents: deps.documents,
+    sights: deps.sights,
     nextConnectionId: () => owner.nextConnectionId(),
-    acceptedCount: () => parts.acceptedCount(),
+    acceptedCount: () => deps.acceptedCount(),
     leaderElsewhere: () => owner.leaderElsewhere(),
     streamLimits: options.streamLimits,
     linkLimits: options.linkLimits,
     owners,
-    line: parts.secured?.line,
-    keysNoticeFor: (nodeId) => parts.secured?.keysNoticeFor(nodeId),
-    readMasters: async () => masterListOf((await parts.members()).members.map(({ apiAddress }) => apiAddress)),
-    drivers: parts.drivers && {
-      ...parts.drivers,
+    line: deps.secured?.line,
+    keysNoticeFor: (nodeId) => deps.secured?.keysNoticeFor(nodeId),
+    readMasters: async () => masterListOf((await deps.members()).members.map(({ apiAddress }) => apiAddress)),
+    drivers: deps.drivers && {
+      ...deps.drivers,
       authentication: new DriverAuthentication({
-        doorman: parts.doorman,
-        postOffice: parts.drivers.postOffice,
+        doorman: deps.doorman,
+        postOffice: deps.drivers.postOffice,
         masterPid: masterInfo.pid ?? '',
         logger,
       }),
     },
-    onFatal: (error) => parts.onFatal(error),
+    onFatal: (error) => deps.onFatal(error),
   });
 }

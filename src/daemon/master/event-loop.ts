@@ -9,7 +9,7 @@ import { MesoError } from '../../base/error.js';
 import { CoreLoop } from '../../base/system/core-loop.js';
 import type { MasterCore } from './core/master-core.js';
 import type { MasterEffect, MasterEvent } from './core/protocol.js';
-import { isLossOfOffice, type Registry } from './registry/registry.js';
+import { isLeadershipLost, type Registry } from './registry/registry.js';
 
 type Propose = Extract<MasterEffect, { readonly type: 'persist' }>;
 /** The effects that the event loop delegates to the shell. */
@@ -94,7 +94,7 @@ export class EventLoop {
       },
       (error: unknown) => {
         // Leadership was lost. The term is about to be closed, and the core must make no more decisions.
-        if (isLossOfOffice(error)) this.stop();
+        if (isLeadershipLost(error)) this.stop();
         else this.#loop.fail(error);
       },
     );

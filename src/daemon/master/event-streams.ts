@@ -3,7 +3,7 @@
  * format, and reports the streams that close without the core's request.
  */
 import { assert } from '../../base/assert.js';
-import { BodyPart, bytesOf, joinSlowly } from '../../http/body-parts.js';
+import { BodyPart, byteLengthOfParts, joinPartsIncrementally } from '../../http/body-parts.js';
 import {
   OPERATOR_STREAM_LIMITS,
   SCHEDULER_STREAM_LIMITS,
@@ -133,7 +133,7 @@ export class EventStreams {
     const parts = write(stream.format);
     const held: Buffer[] = [];
     stream.held = held;
-    joinSlowly([BodyPart.of(`${bytesOf(parts)}\n`), ...parts], (record) => {
+    joinPartsIncrementally([BodyPart.of(`${byteLengthOfParts(parts)}\n`), ...parts], (record) => {
       stream.held = undefined;
       stream.writer?.writeSnapshot(record);
       for (const later of held) stream.writer?.write(later);
@@ -172,9 +172,9 @@ export class EventStreams {
    * closing the stream could remove the framework and its tasks. Streams opened with a ticket (by root or the master)
    * are exempt because they outlive the ticket.
    */
-  cutOthers(counts: (reader: Caller) => boolean): void {
+  closeRevoked(isValid: (reader: Caller) => boolean): void {
     for (const { reader, writer } of [...this.#open.values()])
-      if (reader !== undefined && reader.proof !== 'ticket' && !counts(reader)) writer?.destroy();
+      if (reader !== undefined && reader.proof !== 'ticket' && !isValid(reader)) writer?.destroy();
   }
 
   /** Closes a stream after flushing its queue. The core requested this, so it is not notified. */

@@ -13,11 +13,11 @@ import { MesoError, messageOf } from '../../base/error.js';
 import { systemClock } from '../../base/system/clock.js';
 import type { Logger } from '../../base/system/logger.js';
 import { warnAboutOpenFiles } from '../../base/system/open-files.js';
-import { OPEN, OWN_PART, WHOLE_CLUSTER } from '../../http/access.js';
+import { PUBLIC_ACCESS, FILTERED_UI_ACCESS, UNFILTERED_UI_ACCESS } from '../../http/access.js';
 import type { Auditor } from '../../http/audit/auditor.js';
 import { createHostGuard } from '../../http/host-guard.js';
 import { Router } from '../../http/router.js';
-import { HttpServer, type Upgrade } from '../../http/server.js';
+import { HttpServer, type UpgradeRoute } from '../../http/server.js';
 import { type Address, type Endpoint, hostAndPort } from '../../net/address.js';
 import { isWildcard, loopbackOf } from '../../net/ip.js';
 import type { AllocatorOptions } from '../../offers/allocator/allocator.js';
@@ -31,10 +31,10 @@ import { TUNNEL_PROTOCOL } from '../../wire/tunnel-protocol.js';
 import type { MasterConfig } from '../config/master-config.js';
 import { ADMIN_SOCKET } from '../config/work-dir.js';
 import { openAudit } from '../http/audit/open-audit.js';
-import { showLog } from '../http/files.js';
+import { serveExternalLog } from '../http/files.js';
 import { Verbosity } from '../http/verbosity.js';
 import { readProductVersion } from '../http/version.js';
-import { PostOffice } from '../libprocess/post-office.js';
+import { LibprocessTransport } from '../libprocess/post-office.js';
 import { awaitAddresses } from '../lifecycle/await-address.js';
 import { Lifecycle } from '../lifecycle/lifecycle.js';
 import { ownNames } from '../lifecycle/own-address.js';
@@ -43,25 +43,25 @@ import { createWorkDir } from '../lifecycle/work-dir.js';
 import { LINK_UPGRADE_PROTOCOL } from '../link/link-protocol.js';
 import type { LinkRelay } from '../link/relay/link-relay.js';
 import { TRUNK_UPGRADE_PROTOCOL } from '../link/relay/trunk.js';
-import { dialerOfDrivers, type OwnTls, readOwnTls, securePortOf, warnAboutOwnClients } from '../security/own-tls.js';
+import { dialerOfDrivers, type OperatorTls, readOperatorTls, securePortOf, warnAboutOwnClients } from '../security/own-tls.js';
 import type { SecurityMode } from '../security/security-mode.js';
 import { openAdminSocket } from './admin-socket.js';
-import { createRelay, exposeRelay, relaysAgents } from './agent-relay.js';
+import { createRelay, addRelayMetrics, relaysAgents } from './agent-relay.js';
 import { readAllocatorOptions } from './allocator-options.js';
-import { securityOfMaster } from './authority/master-security.js';
+import { masterSecurityMode } from './authority/master-security.js';
 import { SecuredMaster } from './authority/secured-master.js';
-import { Doorman } from './callers/doorman.js';
-import { reviewNowAndThen } from './callers/review.js';
-import { rulesOf } from './callers/rules-of.js';
+import { MasterAuthenticator } from './callers/doorman.js';
+import { startRevalidation } from './callers/review.js';
+import { approverOptionsOf } from './callers/rules-of.js';
 import { createServicesAccess } from './callers/services-access.js';
-import { createTabAccess } from './callers/tab-access.js';
+import { createWebUiAccess } from './callers/tab-access.js';
 import { createTokenReaders } from './callers/token-readers.js';
 import type { MasterView } from './core/model/view.js';
-import { createTerm, type TermParts } from './create-term.js';
-import { DocumentDesk } from './documents/document-desk.js';
+import { createTerm, type TermDeps } from './create-term.js';
+import { ResponseCache } from './documents/document-desk.js';
 import { addMasterRoutes } from './http/routes.js';
-import { SCHEDULER_LANE } from './http/scheduler-api.js';
-import { Sights } from './http/sights.js';
+import { SCHEDULER_FAST_PATH } from './http/scheduler-api.js';
+import { VisibilityFilters } from './http/sights.js';
 import { addSignInRoutes } from './http/sign-in.js';
 import { Tunnels } from './http/tunnels.js';
 import { apiAddressOf } from './identity.js';
@@ -72,13 +72,13 @@ import { MasterMetrics, type MetricSources } from './metrics/master-metrics.js';
 import { openRaft } from './registry/open-raft.js';
 import { RaftRegistry } from './registry/raft-registry.js';
 import type { RegistryLeadership } from './registry/registry.js';
-import { type ServicesBeside, type ServicesSurroundings, startServicesBeside } from './services-beside.js';
-import { chooseServices } from './services-choice.js';
+import { type ServicesSubprocess, type ServicesSubprocessDeps, startServicesSubprocess } from './services-beside.js';
+import { shouldRunServices } from './services-choice.js';
 import { storeLimits } from './store/limits.js';
-import { StoreDesk } from './store/store-desk.js';
+import { StoreService } from './store/store-desk.js';
 import { addWebUi } from './views/web-ui.js';
 import { readWhitelist, type Whitelist, watchWhitelist } from './whitelist.js';
-import { checkOwnFiles } from './work-dir-owner.js';
+import { checkWorkDirAccess } from './work-dir-owner.js';
 import type { Announcer } from './zookeeper/announcer.js';
 
 export type { MasterHandle, MasterStartOptions };
@@ -103,17 +103,17 @@ export async function startMaster(
   logger: Logger,
   options: MasterStartOptions = {},
 ): Promise<MasterHandle> {
-  checkOwnFiles(config);
-  const security = securityOfMaster(config);
-  const tls = readOwnTls(config, logger);
+  checkWorkDirAccess(config);
+  const security = masterSecurityMode(config);
+  const tls = readOperatorTls(config, logger);
   warnAboutOwnClients(tls, security !== 'off', logger);
   const whitelist = config.whitelist === undefined ? null : readWhitelist(config.whitelist, logger);
   const allocatorOptions = readAllocatorOptions(config);
-  const doorman = new Doorman({ config, security, clock: systemClock, logger });
+  const doorman = new MasterAuthenticator({ config, security, clock: systemClock, logger });
   const relays = relaysAgents(config, security);
   await awaitAddresses(config, { clock: systemClock, logger, signal: options.signal });
   createWorkDir(config.workDir);
-  const hasServices = await chooseServices(config, security !== 'off');
+  const hasServices = await shouldRunServices(config, security !== 'off');
   warnAboutOpenFiles(WANTED_OPEN_FILES, logger);
   const lifecycle = new Lifecycle(logger);
   try {
@@ -136,9 +136,9 @@ interface StartContext {
   readonly logger: Logger;
   readonly lifecycle: Lifecycle;
   readonly options: MasterStartOptions;
-  readonly doorman: Doorman;
+  readonly doorman: MasterAuthenticator;
   readonly security: SecurityMode;
-  readonly tls: OwnTls;
+  readonly tls: OperatorTls;
   readonly hasServices: boolean;
   readonly relays: boolean;
 }
@@ -148,11 +148,11 @@ class MasterStart {
   readonly #context: StartContext;
   readonly #startedAt = systemClock.now();
   readonly #router = new Router(['master']);
-  readonly #upgrades = new Map<string, Upgrade>();
+  readonly #upgrades = new Map<string, UpgradeRoute>();
   readonly #files = new SandboxFiles();
   readonly #approver: Approver;
-  readonly #documents = new DocumentDesk();
-  readonly #sights: Sights;
+  readonly #documents = new ResponseCache();
+  readonly #sights: VisibilityFilters;
   readonly #ended = deferred<void>();
   /** Resolves when this master first leads or follows a leader. */
   readonly #led = deferred<void>();
@@ -165,8 +165,8 @@ class MasterStart {
 
   constructor(context: StartContext, whitelist: Whitelist) {
     this.#context = context;
-    this.#approver = createApprover(rulesOf(context.config, context.security));
-    this.#sights = new Sights(this.#approver, this.#documents);
+    this.#approver = createApprover(approverOptionsOf(context.config, context.security));
+    this.#sights = new VisibilityFilters(this.#approver, this.#documents);
     this.#whitelist = whitelist;
     // Avoid an unhandled rejection if the caller never awaits `ended`.
     this.#ended.promise.catch(() => undefined);
@@ -175,7 +175,7 @@ class MasterStart {
   async run(allocatorOptions: AllocatorOptions): Promise<MasterHandle> {
     const { config, logger, lifecycle } = this.#context;
     lifecycle.defer('end', () => this.#ended.resolve());
-    await showLog('/master/log', { config, logger, files: this.#files });
+    await serveExternalLog('/master/log', { config, logger, files: this.#files });
     const registry = new RaftRegistry({ clock: systemClock, onFatal: (error) => this.#onFatal(error) });
     const secured = await this.#secure(registry);
     const isSecured = secured !== undefined;
@@ -184,7 +184,7 @@ class MasterStart {
     if (audit !== undefined) lifecycle.defer('audit log', () => audit.close());
     this.#announcer = await createAnnouncer(config, logger);
     const auditor = audit?.auditor;
-    const postOffice = this.#createPostOffice(secured);
+    const postOffice = this.#createDriverTransport(secured);
     const server = this.#createServer(auditor, secured, postOffice);
     const address = await server.listen({ ip: config.ip, port: config.port });
     lifecycle.defer('http server', () => server.close(CLOSE_GRACE_MS));
@@ -205,8 +205,8 @@ class MasterStart {
     };
     postOffice?.open('master', (message) => shell.term.drivers?.receive(message));
     addMasterRoutes(this.#router, shell.site);
-    addSignInRoutes(this.#router, this.#context.doorman, isSecured ? OWN_PART : WHOLE_CLUSTER);
-    this.#takeAgents(shell, secured);
+    addSignInRoutes(this.#router, this.#context.doorman, isSecured ? FILTERED_UI_ACCESS : UNFILTERED_UI_ACCESS);
+    this.#acceptAgents(shell, secured);
     this.#tunnels = new Tunnels(shell.site, (socket) => server.serve(socket));
     this.#upgrades.set(TUNNEL_PROTOCOL, this.#tunnels);
     this.#addWebUi(shell, address, secured);
@@ -241,7 +241,7 @@ class MasterStart {
     const { accounts, keys } = secured;
     const leaderElsewhere = () => this.#leaderElsewhere();
     const tokens = createTokenReaders({ accounts, keys: keys.ring });
-    doorman.know({ accounts, keys: keys.ring, leaderElsewhere }, tokens);
+    doorman.attachCluster({ accounts, keys: keys.ring, leaderElsewhere }, tokens);
     return secured;
   }
 
@@ -249,7 +249,7 @@ class MasterStart {
    * Accepts agent links. The relay closes before the term, so that its agents move to another master instead of
    * awaiting the next term.
    */
-  #takeAgents(shell: MasterShell, secured: SecuredMaster | undefined): void {
+  #acceptAgents(shell: MasterShell, secured: SecuredMaster | undefined): void {
     const relay = this.#context.relays ? createRelay(shell, this.#context, secured?.keys.ring) : undefined;
     this.#upgrades.set(LINK_UPGRADE_PROTOCOL, {
       access: { realm: 'agents', need: 'own' },
@@ -257,7 +257,7 @@ class MasterStart {
     });
     if (relay === undefined) return;
     this.#relay = relay;
-    this.#upgrades.set(TRUNK_UPGRADE_PROTOCOL, { access: OPEN, take: relay.takeTrunk });
+    this.#upgrades.set(TRUNK_UPGRADE_PROTOCOL, { access: PUBLIC_ACCESS, take: relay.takeTrunk });
     this.#context.lifecycle.defer('relay', () => relay.close());
   }
 
@@ -276,10 +276,10 @@ class MasterStart {
   }
 
   /** Creates the libprocess transport for legacy scheduler drivers, unless they are disabled. */
-  #createPostOffice(secured: SecuredMaster | undefined): PostOffice | undefined {
+  #createDriverTransport(secured: SecuredMaster | undefined): LibprocessTransport | undefined {
     const { config, logger, tls } = this.#context;
     if (!config.v0Drivers) return undefined;
-    return new PostOffice({
+    return new LibprocessTransport({
       logger,
       hostGuard: createHostGuard(ownNames(config)),
       dialSecurely: dialerOfDrivers(tls, secured?.keys.ring),
@@ -291,7 +291,7 @@ class MasterStart {
   #createServer(
     auditor: Auditor | undefined,
     secured: SecuredMaster | undefined,
-    diversion: PostOffice | undefined,
+    diversion: LibprocessTransport | undefined,
   ): HttpServer {
     const { config, doorman, logger, options, tls } = this.#context;
     return new HttpServer({
@@ -301,7 +301,7 @@ class MasterStart {
       limits: options.httpLimits,
       upgrades: this.#upgrades,
       diversion,
-      lane: SCHEDULER_LANE,
+      lane: SCHEDULER_FAST_PATH,
       authenticator: doorman.authenticator,
       auditor,
       approver: this.#approver,
@@ -319,19 +319,19 @@ class MasterStart {
     };
     const access =
       secured &&
-      createTabAccess({
+      createWebUiAccess({
         approver: this.#approver,
         clock: systemClock,
         keys: secured.keys.ring,
         records: site.registry.records,
       });
     if (access !== undefined) {
-      const counts = (reader: Caller) => access.stillCounts(reader);
+      const counts = (reader: Caller) => access.isStillValid(reader);
       const review = () => {
-        shell.term.streams.cutOthers(counts);
-        site.store.cutWatches(counts);
+        shell.term.streams.closeRevoked(counts);
+        site.store.closeRevokedWatches(counts);
       };
-      lifecycle.defer('reviews of readers', reviewNowAndThen(access, review));
+      lifecycle.defer('reviews of readers', startRevalidation(access, review));
     }
     const ui = addWebUi({ router: this.#router, upgrades: this.#upgrades }, { settings, logger, access });
     lifecycle.defer('web ui', () => ui.close());
@@ -339,15 +339,15 @@ class MasterStart {
 
   #createShell(
     registry: RaftRegistry,
-    given: Pick<TermParts, 'acceptedCount' | 'allocatorOptions' | 'bound' | 'secured'>,
-    { auditor, postOffice }: { readonly auditor: Auditor | undefined; readonly postOffice: PostOffice | undefined },
+    given: Pick<TermDeps, 'acceptedCount' | 'allocatorOptions' | 'bound' | 'secured'>,
+    { auditor, postOffice }: { readonly auditor: Auditor | undefined; readonly postOffice: LibprocessTransport | undefined },
   ): MasterShell {
     const { config, logger, options, tls } = this.#context;
     const { secured } = given;
     const metrics = new MasterMetrics(systemClock, config);
-    const store = new StoreDesk({ clock: systemClock, registry, limits: storeLimits(config.storeLimitBytes) });
+    const store = new StoreService({ clock: systemClock, registry, limits: storeLimits(config.storeLimitBytes) });
     const onInvalidCall = () => metrics.countInvalidSchedulerCall();
-    const parts: TermParts = {
+    const parts: TermDeps = {
       ...given,
       config,
       logger,
@@ -398,7 +398,7 @@ class MasterStart {
       metrics: (term, seen) => metrics.collect(sourcesOf(term, registry, seen)),
       expose: (term, into, seen) => {
         this.#announcer?.expose(into);
-        if (this.#relay !== undefined) exposeRelay(into, this.#relay.counts());
+        if (this.#relay !== undefined) addRelayMetrics(into, this.#relay.counts());
         return metrics.expose(sourcesOf(term, registry, seen), into);
       },
       electionEvents: () => [{ kind: 'whitelist', hostnames: this.#whitelist }],
@@ -423,12 +423,12 @@ class MasterStart {
    * immediately.
    */
   #startServices(
-    at: Pick<ServicesSurroundings, 'access' | 'bound' | 'hostname' | 'memberId'>,
+    at: Pick<ServicesSubprocessDeps, 'access' | 'bound' | 'hostname' | 'memberId'>,
     secured: SecuredMaster | undefined,
-  ): ServicesBeside | undefined {
+  ): ServicesSubprocess | undefined {
     const { config, hasServices, lifecycle, logger, tls } = this.#context;
     if (!hasServices) return undefined;
-    const services = startServicesBeside({
+    const services = startServicesSubprocess({
       ...at,
       config,
       logger,
@@ -459,12 +459,12 @@ class MasterStart {
     secured?.keys.ring.onChange((identity) => {
       member.renewKeys(identity);
       const { links } = shell.term;
-      links.dismiss((nodeId) => identity.revoked?.has(nodeId) !== true);
+      links.closeRevoked((nodeId) => identity.revoked?.has(nodeId) !== true);
       links.announceKeys();
     });
     registry.attach(member, shell);
     const opened = await member.opened();
-    if (config.peers === undefined && config.join === undefined) await this.#leadsAlone(shell);
+    if (config.peers === undefined && config.join === undefined) await this.#awaitLeader(shell);
     return opened;
   }
 
@@ -472,7 +472,7 @@ class MasterStart {
    * Waits for a leader, with a timeout. A master without configured peers is usually alone and leads at once, but may
    * belong to a larger cluster.
    */
-  async #leadsAlone(shell: MasterShell): Promise<void> {
+  async #awaitLeader(shell: MasterShell): Promise<void> {
     const timer = setTimeout(() => this.#led.resolve(), ALONE_TIMEOUT_MS);
     await Promise.race([this.#led.promise, this.#ended.promise]);
     clearTimeout(timer);
@@ -542,7 +542,7 @@ class MasterStart {
     readonly address: Endpoint;
     readonly url: string;
     readonly opened: OpenedMember;
-    readonly services: ServicesBeside | undefined;
+    readonly services: ServicesSubprocess | undefined;
   }): MasterHandle {
     const { server, shell, address, url, opened, services } = running;
     return {

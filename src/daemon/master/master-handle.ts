@@ -3,7 +3,7 @@ import type { HttpLimits } from '../../http/http-limits.js';
 import type { Endpoint } from '../../net/address.js';
 import type { LinkLimits } from '../link/link-protocol.js';
 import type { StreamLimitOverrides } from './event-streams.js';
-import type { ServicesBeside } from './services-beside.js';
+import type { ServicesSubprocess } from './services-beside.js';
 
 export interface MasterHandle {
   /** This master's Raft member id, generated randomly with its work directory. */
@@ -18,7 +18,7 @@ export interface MasterHandle {
   /** Shuts the master down gracefully. Never rejects. */
   stop(): Promise<void>;
   /** The subprocess that runs apps and jobs, if enabled. */
-  readonly services: ServicesBeside | undefined;
+  readonly services: ServicesSubprocess | undefined;
   /** Counts open connections, requests and streams, for leak tests. */
   counts(): MasterCounts;
 }

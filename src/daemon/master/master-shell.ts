@@ -10,16 +10,16 @@ import type { Exposition } from '../metrics/exposition.js';
 import type { Metric } from '../metrics/snapshot.js';
 import type { MasterView } from './core/model/view.js';
 import type { MasterEvent } from './core/protocol.js';
-import type { LeaderState, MasterSite } from './http/site.js';
+import type { LeaderState, MasterHandlerContext } from './http/site.js';
 import type { MasterTerm } from './master-term.js';
 import type { RegistryLeadership } from './registry/registry.js';
-import { Vacancy } from './vacancy.js';
+import { LeaderlessWait } from './vacancy.js';
 
 export interface MasterShellOptions {
   /** Creates an unelected term with a new master id. */
   createTerm(shell: MasterShell): MasterTerm;
   readonly site: Omit<
-    MasterSite,
+    MasterHandlerContext,
     | 'leader'
     | 'leaderInfo'
     | 'vacancy'
@@ -41,8 +41,8 @@ export interface MasterShellOptions {
 
 export class MasterShell {
   readonly #options: MasterShellOptions;
-  readonly site: MasterSite;
-  readonly #vacancy = new Vacancy();
+  readonly site: MasterHandlerContext;
+  readonly #leaderlessWait = new LeaderlessWait();
   #term: MasterTerm;
   #leadership: RegistryLeadership = { kind: 'none' };
   #lastConnectionId = 0;
@@ -61,7 +61,7 @@ export class MasterShell {
       },
       leader: () => this.#term.leader(),
       leaderInfo: () => this.#leaderInfo(),
-      vacancy: () => this.#vacancy.end,
+      vacancy: () => this.#leaderlessWait.end,
       post: (event) => this.#term.loop.post(event),
       view: () => this.#term.core.view,
       explainInSlices: (question, now, facts) => this.#term.allocator.explainInSlices(question, now, facts),
@@ -117,7 +117,7 @@ export class MasterShell {
       const { term, clusterId, registry } = leadership;
       this.#term.elect(clusterId, [{ kind: 'elected', term, registry }, ...this.#options.electionEvents()]);
     }
-    this.#vacancy.onLeadership(leadership.kind);
+    this.#leaderlessWait.onLeadership(leadership.kind);
     this.#announce(leadership);
     this.#options.onLeadership(leadership);
   }
@@ -132,7 +132,7 @@ export class MasterShell {
 
   close(): void {
     this.#term.close('The master is shutting down');
-    this.#vacancy.close();
+    this.#leaderlessWait.close();
     this.site.documents.close();
   }
 }

@@ -16,19 +16,19 @@ import { sendMessage } from '../http/send-message.js';
 import { LinkAcceptor, type LinkAcceptorOptions, type LinkLeadership } from '../link/link-acceptor.js';
 import type { LinkLimits } from '../link/link-protocol.js';
 import type { AgentOwners } from './agent-owners.js';
-import type { ClusterLine } from './authority/cluster-line.js';
+import type { ClusterIdHistory } from './authority/cluster-line.js';
 import type { MasterCore } from './core/master-core.js';
 import type { HttpOutcome, MasterEvent, RequestId } from './core/protocol.js';
-import type { DocumentDesk } from './documents/document-desk.js';
+import type { ResponseCache } from './documents/document-desk.js';
 import { wholeMessage } from './documents/message-parts.js';
-import { type DriverParts, Drivers, type DriversOptions } from './drivers/drivers.js';
+import { type DriverDeps, DriverManager, type DriverManagerOptions } from './drivers/drivers.js';
 import { EventLoop, MAX_STEP_EVENTS, type ShellEffect } from './event-loop.js';
 import { EventStreams, type StreamLimitOverrides } from './event-streams.js';
 import { snapshotEvent } from './http/large-reads.js';
-import type { Sights } from './http/sights.js';
+import type { VisibilityFilters } from './http/sights.js';
 import type { LeaderState } from './http/site.js';
 import { PendingExchanges } from './pending-exchanges.js';
-import type { Lineage } from './registry/lineage.js';
+import type { ClusterLineage } from './registry/lineage.js';
 import type { Registry } from './registry/registry.js';
 
 /** Approximate cost of receiving and queueing one registration, in ms. It scales the agents' re-registration jitter. */
@@ -45,9 +45,9 @@ export interface MasterTermOptions {
   readonly allocator: Allocator;
   readonly registry: Pick<Registry, 'propose'>;
   /** The clusters that this one was restored from. If undefined, no agent is accepted on that basis. */
-  readonly lineage?: Pick<Lineage, 'clusterId' | 'includes'> | undefined;
-  readonly documents: DocumentDesk;
-  readonly sights: Sights;
+  readonly lineage?: Pick<ClusterLineage, 'clusterId' | 'includes'> | undefined;
+  readonly documents: ResponseCache;
+  readonly sights: VisibilityFilters;
   /** Unique in the process, over all its terms. */
   nextConnectionId(): number;
   /** Returns the number of connections that the HTTP server has accepted. */
@@ -58,12 +58,12 @@ export interface MasterTermOptions {
   readonly linkLimits?: Partial<LinkLimits> | undefined;
   /** Agent ownership records. Set only in a secured cluster. */
   readonly owners?: AgentOwners | undefined;
-  readonly line?: Pick<ClusterLine, 'has'> | undefined;
+  readonly line?: Pick<ClusterIdHistory, 'has'> | undefined;
   /** See `LinkAcceptorOptions`. */
   readonly keysNoticeFor?: LinkAcceptorOptions['keysNoticeFor'] | undefined;
   readonly readMasters?: LinkAcceptorOptions['readMasters'];
   /** Undefined if legacy scheduler drivers are disabled. */
-  readonly drivers?: (DriverParts & Pick<DriversOptions, 'authentication'>) | undefined;
+  readonly drivers?: (DriverDeps & Pick<DriverManagerOptions, 'authentication'>) | undefined;
   onFatal(error: unknown): void;
 }
 
@@ -73,7 +73,7 @@ export class MasterTerm {
   readonly pending = new PendingExchanges();
   readonly streams: EventStreams;
   readonly links: LinkAcceptor;
-  readonly drivers: Drivers | undefined;
+  readonly drivers: DriverManager | undefined;
   #clusterId: string | undefined;
   #closing: string | undefined;
 
@@ -104,7 +104,7 @@ export class MasterTerm {
     );
     this.drivers =
       options.drivers &&
-      new Drivers({
+      new DriverManager({
         ...options.drivers,
         clock,
         post,
@@ -232,11 +232,11 @@ export class MasterTerm {
         return;
       case 'operator-snapshot': {
         const { caller, connectionId, event } = effect;
-        const sight = this.#options.sights.of(caller);
-        const documents = sight?.documents ?? this.#options.documents;
-        const view = sight?.of(this.core.view) ?? this.core.view;
+        const visibility = this.#options.sights.of(caller);
+        const documents = visibility?.documents ?? this.#options.documents;
+        const view = visibility?.of(this.core.view) ?? this.core.view;
         this.streams.sendSnapshot(connectionId, (format) =>
-          documents.takeNow((draft) => wholeMessage(format, draft.fill(snapshotEvent(view, event, format)))),
+          documents.renderNow((builder) => wholeMessage(format, builder.fill(snapshotEvent(view, event, format)))),
         );
         return;
       }

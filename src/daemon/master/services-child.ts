@@ -5,9 +5,9 @@
 import { messageOf } from '../../base/error.js';
 import { systemClock } from '../../base/system/clock.js';
 import type { Logger } from '../../base/system/logger.js';
-import type { Shown } from '../../client/renewed-access.js';
+import type { ExpiringAuthorization } from '../../client/renewed-access.js';
 import type { AccessRequest } from '../../client/services-access-channel.js';
-import type { FromServices, ServicesSettings, ToServices } from '../../client/services-channel.js';
+import type { MessageFromServices, ServicesSettings, MessageToServices } from '../../client/services-channel.js';
 import { type ChildProcess, startTiedWorker } from '../../runtime/process/start-process.js';
 import type { ServicesAccess } from './callers/services-access.js';
 
@@ -18,7 +18,7 @@ export interface ServicesChildOptions {
   /** Returns the settings. Called on every start. */
   settings(): Promise<ServicesSettings>;
   /** Issues a ticket with which the subprocess authenticates to the masters. Undefined in an open cluster. */
-  readonly ticket?: (() => Promise<Shown>) | undefined;
+  readonly ticket?: (() => Promise<ExpiringAuthorization>) | undefined;
   /** Handles authentication requests and audit lines of the process. */
   readonly access?: Pick<ServicesAccess, 'handle'> | undefined;
   /** Called with the API's URL after every start. */
@@ -29,10 +29,10 @@ export interface ServicesChildOptions {
   readonly startProcess?: ((flags: readonly string[]) => ChildProcess) | undefined;
 }
 
-/** Initial restart delay. It doubles with each restart, and resets once the process has run for `GOOD_LIFE_MS`. */
+/** Initial restart delay. It doubles with each restart, and resets once the process has run for `STABLE_UPTIME_MS`. */
 const FIRST_DELAY_MS = 200;
 const MAX_DELAY_MS = 30_000;
-const GOOD_LIFE_MS = 60_000;
+const STABLE_UPTIME_MS = 60_000;
 /** Health-check interval. A process that misses three pings is considered hung. */
 const PING_INTERVAL_MS = 5_000;
 const MAX_UNANSWERED = 3;
@@ -73,7 +73,7 @@ export class ServicesChild {
       return;
     }
     this.#child = child;
-    child.on('message', (message) => this.#take(message as FromServices));
+    child.on('message', (message) => this.#onMessage(message as MessageFromServices));
     child.once('error', (error) => this.#onGone(child, messageOf(error)));
     child.once('exit', (status, signal) => this.#onGone(child, signal ?? `status ${status}`));
     this.#watch = setTimeout(() => {
@@ -83,7 +83,7 @@ export class ServicesChild {
   }
 
   /** Sends a message if the process is running. A restarted process gets the current state with its settings. */
-  tell(message: ToServices): void {
+  tell(message: MessageToServices): void {
     if (this.#child?.connected === true) this.#child.send(message, () => undefined);
   }
 
@@ -114,12 +114,12 @@ export class ServicesChild {
     });
   }
 
-  #take(message: FromServices): void {
+  #onMessage(message: MessageFromServices): void {
     const { logger } = this.#options;
     switch (message.kind) {
       case 'ready':
-        void this.#tellSettings();
-        this.#pingNowAndThen();
+        void this.#sendSettings();
+        this.#startPinging();
         return;
       case 'pong':
         this.#unanswered = 0;
@@ -139,7 +139,7 @@ export class ServicesChild {
     }
   }
 
-  async #tellSettings(): Promise<void> {
+  async #sendSettings(): Promise<void> {
     const child = this.#child;
     const settings = await this.#options.settings();
     // The process may have exited in the meantime. Its replacement requests its own settings.
@@ -160,7 +160,7 @@ export class ServicesChild {
     this.tell({ kind: 'ticket', number, ticket: ticket ?? { error: 'this cluster gives no tickets' } });
   }
 
-  #pingNowAndThen(): void {
+  #startPinging(): void {
     clearTimeout(this.#watch);
     this.#unanswered = 0;
     this.#watch = setInterval(() => {
@@ -186,7 +186,7 @@ export class ServicesChild {
   #onEnded(reason: string): void {
     if (this.#isStopping) return;
     const livedMs = Math.round(systemClock.now().monotonicMs - this.#startedAtMs);
-    if (livedMs >= GOOD_LIFE_MS) this.#delayMs = FIRST_DELAY_MS;
+    if (livedMs >= STABLE_UPTIME_MS) this.#delayMs = FIRST_DELAY_MS;
     const retryInMs = this.#delayMs;
     this.#delayMs = Math.min(MAX_DELAY_MS, this.#delayMs * 2);
     this.#options.logger.warn({ reason, livedMs, retryInMs }, 'the process of services has ended: it starts again');

@@ -28,7 +28,7 @@ const MARK_TEXT = 'A master on this directory runs apps and jobs, unless it is s
  * Returns whether to run services. Call it before the registry is opened. Throws BAD_INPUT if they are requested but
  * cannot run.
  */
-export async function chooseServices(settings: Settings, isSecured: boolean): Promise<boolean> {
+export async function shouldRunServices(settings: Settings, isSecured: boolean): Promise<boolean> {
   const { dnsPort, workDir } = settings;
   if (dnsPort !== undefined && settings.services === false)
     throw new MesoError('BAD_INPUT', '--dns-port: services answer DNS, and --no-services turns them off', {
@@ -42,7 +42,7 @@ export async function chooseServices(settings: Settings, isSecured: boolean): Pr
     throw new MesoError('BAD_INPUT', `${flag}: this master demands credentials, and its services would have none`, {
       suggestions: ['--security optional', 'mesoctl services start, by somebody who is logged in'],
     });
-  const wasMarked = existsSync(servicesMark(workDir));
+  const wasMarked = existsSync(servicesMarkerPath(workDir));
   const isMarked = wasMarked || services === true || !existsSync(registryFile(workDir));
   if (isMarked && !wasMarked) await markForServices(workDir);
   return services ?? (isMarked && !isLockedOut);
@@ -50,10 +50,10 @@ export async function chooseServices(settings: Settings, isSecured: boolean): Pr
 
 /** Marks a work directory as running services by default. Also used when restoring a cluster that ran them. */
 export function markForServices(workDir: string): Promise<void> {
-  return writeDurably(servicesMark(workDir), MARK_TEXT);
+  return writeDurably(servicesMarkerPath(workDir), MARK_TEXT);
 }
 
-export function servicesMark(workDir: string): string {
+export function servicesMarkerPath(workDir: string): string {
   return join(workDir, MARK);
 }
 

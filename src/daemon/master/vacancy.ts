@@ -8,9 +8,9 @@ import type { RegistryLeadership } from './registry/registry.js';
 /**
  * Maximum wait in ms, about ten times an election. A master that has been leaderless for longer responds immediately.
  */
-export const MAX_VACANCY_MS = 1_000;
+export const MAX_LEADERLESS_WAIT_MS = 1_000;
 
-export class Vacancy {
+export class LeaderlessWait {
   #isLed = false;
   #open: { readonly end: Deferred<void>; readonly timer: NodeJS.Timeout } | undefined;
 
@@ -24,7 +24,7 @@ export class Vacancy {
     this.#isLed = kind === 'leading' || kind === 'following';
     // Release the requests after the new leader's first step.
     if (this.#isLed) setImmediate(() => this.#isLed && this.close());
-    else if (isChanging) this.#open ??= { end: deferred(), timer: setTimeout(() => this.close(), MAX_VACANCY_MS) };
+    else if (isChanging) this.#open ??= { end: deferred(), timer: setTimeout(() => this.close(), MAX_LEADERLESS_WAIT_MS) };
   }
 
   close(): void {

@@ -53,9 +53,9 @@ class WhitelistWatch {
   #current: Whitelist;
   /** Stat fingerprint of the file from which `#current` was read. Undefined forces another read. */
   #known: string | undefined;
-  #isLooking = false;
+  #isPolling = false;
   /** The last logged error, so that it is not repeated on every poll. */
-  #complaint: string | undefined;
+  #lastError: string | undefined;
 
   constructor(options: WatchOptions) {
     this.#options = options;
@@ -63,18 +63,18 @@ class WhitelistWatch {
   }
 
   async look(): Promise<void> {
-    if (this.#isLooking) return;
-    this.#isLooking = true;
+    if (this.#isPolling) return;
+    this.#isPolling = true;
     try {
       await this.#readIfChanged();
     } catch (error) {
-      const complaint = messageOf(error);
+      const message = messageOf(error);
       const { path, logger } = this.#options;
-      if (complaint !== this.#complaint)
-        logger.warn({ path, error: complaint }, 'the whitelist cannot be used, keeping the last one');
-      this.#complaint = complaint;
+      if (message !== this.#lastError)
+        logger.warn({ path, error: message }, 'the whitelist cannot be used, keeping the last one');
+      this.#lastError = message;
     } finally {
-      this.#isLooking = false;
+      this.#isPolling = false;
     }
   }
 
@@ -87,7 +87,7 @@ class WhitelistWatch {
     const next = parseWhitelist(await readTextFile(path));
     if (next?.size === 0 && this.#current?.size !== 0) throw new Error('it names no host');
     this.#known = isSettled ? seen : undefined;
-    this.#complaint = undefined;
+    this.#lastError = undefined;
     if (this.isStopped || sameList(this.#current, next)) return;
     this.#current = next;
     warnOfPatterns(next, path, this.#options.logger);

@@ -4,11 +4,11 @@
  */
 import { accessSync, constants, existsSync, lchownSync, readFileSync, statSync } from 'node:fs';
 import { MesoError, messageOf } from '../../base/error.js';
-import { shellWord } from '../../base/text/shell-word.js';
+import { shellQuote } from '../../base/text/shell-word.js';
 import { LOCK_FILES } from '../../raft/sqlite/lock-files.js';
 import { findPasswdEntry } from '../../runtime/account-files.js';
 import type { MasterConfig } from '../config/master-config.js';
-import { usualAuditLog } from '../http/audit/open-audit.js';
+import { defaultAuditLogPath } from '../http/audit/open-audit.js';
 import { hasKeys, keyFiles, securityDirectory } from '../security/key-files.js';
 import { registryDirectory, registryFile } from './registry/registry-location.js';
 
@@ -18,7 +18,7 @@ const { R_OK, W_OK, X_OK } = constants;
  * When running as root, chowns `paths` in order to the user and group of `workDir`, without following links. Returns
  * that user's name, or undefined if nothing was changed. Throws NOT_ALLOWED.
  */
-export function giveToOwner(workDir: string, paths: readonly string[]): string | undefined {
+export function chownToWorkDirOwner(workDir: string, paths: readonly string[]): string | undefined {
   const { gid, uid } = statSync(workDir);
   if (process.geteuid?.() !== 0 || uid === 0) return undefined;
   const owner = nameOf(uid);
@@ -38,26 +38,26 @@ export function giveToOwner(workDir: string, paths: readonly string[]): string |
  * Throws NOT_ALLOWED if a required file belongs to another user and is inaccessible. Call it before reading anything:
  * keys in an unreadable directory would seem missing, and unreadable keys would seem corrupt.
  */
-export function checkOwnFiles(config: Pick<MasterConfig, 'auditLog' | 'workDir'>): void {
+export function checkWorkDirAccess(config: Pick<MasterConfig, 'auditLog' | 'workDir'>): void {
   const ownUid = process.geteuid?.();
   if (ownUid === undefined) return;
   const { workDir } = config;
-  for (const [path, access] of needsOf(config)) {
+  for (const [path, access] of requiredAccess(config)) {
     const uid = ownerOfDenied(path, access);
     if (uid === undefined || uid === ownUid) continue;
     const [owner, user] = [nameOf(uid), nameOf(ownUid)];
-    const mend = `chown -R ${shellWord(user)} ${shellWord(workDir)}`;
+    const fix = `chown -R ${shellQuote(user)} ${shellQuote(workDir)}`;
     throw new MesoError('NOT_ALLOWED', `${path} belongs to user ${owner}, and this master runs as ${user}`, {
       details: { file: path, owner, user },
       // Be careful with `chown -R`: a foreign directory could be shared, such as /var/lib.
       suggestions:
-        path === workDir ? ['--work-dir DIR', `as root, if nothing else is kept there: ${mend}`] : [`as root: ${mend}`],
+        path === workDir ? ['--work-dir DIR', `as root, if nothing else is kept there: ${fix}`] : [`as root: ${fix}`],
     });
   }
 }
 
 /** Lists the required paths and access modes, directories first. Other files, such as backups, are ignored. */
-function needsOf({ auditLog, workDir }: Pick<MasterConfig, 'auditLog' | 'workDir'>): readonly [string, number][] {
+function requiredAccess({ auditLog, workDir }: Pick<MasterConfig, 'auditLog' | 'workDir'>): readonly [string, number][] {
   const [directory, file] = [registryDirectory(workDir), registryFile(workDir)];
   const written = [
     file,
@@ -65,7 +65,7 @@ function needsOf({ auditLog, workDir }: Pick<MasterConfig, 'auditLog' | 'workDir
     `${file}-shm`,
     ...Object.values(LOCK_FILES).map((name) => `${directory}/${name}`),
   ];
-  if (auditLog === undefined && hasKeys(workDir)) written.push(usualAuditLog(workDir));
+  if (auditLog === undefined && hasKeys(workDir)) written.push(defaultAuditLogPath(workDir));
   return [
     [workDir, existsSync(directory) ? X_OK : W_OK | X_OK],
     [directory, R_OK | W_OK | X_OK],

@@ -8,7 +8,7 @@ export type Labels = Readonly<Record<string, string>>;
 export type Sample = readonly [labels: Labels, value: number];
 
 /** Longer label values are truncated, because they are repeated in every line of their family. */
-const MOST_LABEL_CHARS = 200;
+const MAX_LABEL_CHARS = 200;
 const UNSAFE = /["\\\n]|\p{Surrogate}/gu;
 
 export class Exposition {
@@ -61,7 +61,7 @@ export class Exposition {
 }
 
 function escapeLabel(text: string): string {
-  const cut = text.length > MOST_LABEL_CHARS ? `${text.slice(0, MOST_LABEL_CHARS)}...` : text;
+  const cut = text.length > MAX_LABEL_CHARS ? `${text.slice(0, MAX_LABEL_CHARS)}...` : text;
   return cut.replace(UNSAFE, (character) => {
     if (character === '\n') return '\\n';
     // Lone surrogates have no UTF-8 encoding. Escaping keeps different ones distinct.

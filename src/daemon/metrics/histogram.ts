@@ -20,15 +20,15 @@ export class Histogram {
   add(seconds: number): void {
     this.#sum += seconds;
     this.#count += 1;
-    const place = BOUNDS_SECONDS.findIndex((bound) => seconds <= bound);
-    if (place >= 0) this.#counts[place] = (this.#counts[place] ?? 0) + 1;
+    const index = BOUNDS_SECONDS.findIndex((bound) => seconds <= bound);
+    if (index >= 0) this.#counts[index] = (this.#counts[index] ?? 0) + 1;
   }
 
   /** Yields each bucket's upper bound in seconds with its cumulative count. The last bound is infinity. */
   *buckets(): Generator<readonly [bound: number, count: number], void> {
     let count = 0;
-    for (const [place, bound] of BOUNDS_SECONDS.entries()) {
-      count += this.#counts[place] ?? 0;
+    for (const [index, bound] of BOUNDS_SECONDS.entries()) {
+      count += this.#counts[index] ?? 0;
       yield [bound, count];
     }
     yield [Number.POSITIVE_INFINITY, this.#count];

@@ -6,7 +6,7 @@ import { setTimeout } from 'node:timers/promises';
 
 const TIMEOUT_MS = 1_000;
 
-export async function inTime<Answer>(answer: Promise<Answer>): Promise<Answer | undefined> {
+export async function withMetricTimeout<Answer>(answer: Promise<Answer>): Promise<Answer | undefined> {
   const timer = new AbortController();
   const timeout = setTimeout(TIMEOUT_MS, undefined, { signal: timer.signal });
   try {

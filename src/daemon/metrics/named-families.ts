@@ -4,7 +4,7 @@
  */
 import type { Exposition, Labels, Sample } from './exposition.js';
 
-export interface NamedFamily {
+export interface MesosMetricFamily {
   /** The Prometheus name. Counters end in `_total`. */
   readonly name: string;
   readonly help: string;
@@ -18,7 +18,7 @@ export interface NamedFamily {
 type Metrics = ReadonlyMap<string, number>;
 
 /** For each resource: the Mesos name, the Prometheus label value and the factor that converts to base units. */
-export const RESOURCES = [
+export const RESOURCE_UNITS = [
   ['cpus', 'cpus', 1],
   ['gpus', 'gpus', 1],
   ['mem', 'memory_bytes', 2 ** 20],
@@ -26,7 +26,7 @@ export const RESOURCES = [
 ] as const;
 
 /** Adds the families, omitting samples that are missing from `metrics`. */
-export function addNamed(into: Exposition, metrics: Metrics, families: readonly NamedFamily[]): void {
+export function addMesosFamilies(into: Exposition, metrics: Metrics, families: readonly MesosMetricFamily[]): void {
   for (const { help, label, metric, name, values = '' } of families)
     into.add(name, help, [
       ...values
@@ -42,9 +42,9 @@ export function addNamed(into: Exposition, metrics: Metrics, families: readonly 
 }
 
 /** Adds the resource capacity and allocation families. `prefix` is the prefix of the Mesos metric names. */
-export function addResources(into: Exposition, metrics: Metrics, { name, prefix }: Record<'name' | 'prefix', string>) {
+export function addResourceFamilies(into: Exposition, metrics: Metrics, { name, prefix }: Record<'name' | 'prefix', string>) {
   const samples = (end: string) =>
-    RESOURCES.flatMap(([key, resource, factor]) => [
+    RESOURCE_UNITS.flatMap(([key, resource, factor]) => [
       ...sample(metrics, `${prefix}/${key}_${end}`, { resource, revocable: 'false' }, factor),
       ...sample(metrics, `${prefix}/${key}_revocable_${end}`, { resource, revocable: 'true' }, factor),
     ]);

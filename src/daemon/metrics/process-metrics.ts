@@ -14,7 +14,7 @@ import type { Exposition } from './exposition.js';
 import { Histogram } from './histogram.js';
 
 /** Sampling interval for event-loop delay. */
-const LOOK_MS = 20;
+const SAMPLE_INTERVAL_MS = 20;
 const GC_KINDS: ReadonlyMap<number, string> = new Map([
   [constants.NODE_PERFORMANCE_GC_MINOR, 'minor'],
   [constants.NODE_PERFORMANCE_GC_MAJOR, 'major'],
@@ -37,7 +37,7 @@ export function exposeProcess(into: Exposition, productVersion: string): void {
   into.add('mesoctl_build_info', 'The version of mesoctl.', [[{ version: productVersion }, 1]]);
   into.add('nodejs_version_info', 'The version of Node.', [[{ version: process.version }, 1]]);
   into.add('process_start_time_seconds', 'When the process began, in Unix time.', performance.timeOrigin / 1000);
-  exposeProcessor(into);
+  exposeCpu(into);
   exposeMemory(into);
   into.add('process_open_fds', 'Open files.', readdirSync('/proc/self/fd').length);
   into.add(
@@ -54,7 +54,7 @@ export function exposeProcess(into: Exposition, productVersion: string): void {
   watch.longestCollectionMs = 0;
 }
 
-function exposeProcessor(into: Exposition): void {
+function exposeCpu(into: Exposition): void {
   const { system, user } = process.cpuUsage();
   const help = (what: string) => `Processor time${what}.`;
   into.add('process_cpu_user_seconds_total', help(' of its own code'), user / 1e6);
@@ -75,7 +75,7 @@ function exposeMemory(into: Exposition): void {
 function exposeEventLoop(into: Exposition, delays: IntervalHistogram): void {
   const add = (what: string, help: string, nanoseconds: number) => {
     // Subtract the sampling interval, which is not lag. Before the first sample, the value is NaN.
-    const seconds = Math.max(0, nanoseconds / 1e9 - LOOK_MS / 1000);
+    const seconds = Math.max(0, nanoseconds / 1e9 - SAMPLE_INTERVAL_MS / 1000);
     into.add(`nodejs_eventloop_lag_${what}_seconds`, `Delay of the event loop since it was last asked for: ${help}.`, [
       [{}, Number.isFinite(seconds) ? seconds : 0],
     ]);
@@ -88,7 +88,7 @@ function exposeEventLoop(into: Exposition, delays: IntervalHistogram): void {
 }
 
 function startWatch(): Watch {
-  const delays = monitorEventLoopDelay({ resolution: LOOK_MS });
+  const delays = monitorEventLoopDelay({ resolution: SAMPLE_INTERVAL_MS });
   delays.enable();
   const collections = new Map(Array.from(GC_KINDS.values(), (kind) => [kind, new Histogram()]));
   const started: Watch = { delays, collections, longestCollectionMs: 0 };

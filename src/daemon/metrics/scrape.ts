@@ -1,28 +1,28 @@
 /** Serves `GET /metrics` for Prometheus on both daemons. Mesos does not use this path. See docs/monitoring.md. */
 import type { Exchange } from '../../http/exchange.js';
-import { readDiskRoom } from '../../runtime/sandbox/disk-room.js';
+import { readDiskSpace } from '../../runtime/sandbox/disk-room.js';
 import { Exposition } from './exposition.js';
-import { inTime } from './in-time.js';
+import { withMetricTimeout } from './in-time.js';
 import { exposeProcess } from './process-metrics.js';
 
-export interface ScrapedSite {
+export interface ScrapeContext {
   readonly config: { readonly workDir: string };
   readonly productVersion: string;
   expose(into: Exposition): Promise<void>;
 }
 
-export async function handleScrape(site: ScrapedSite, exchange: Exchange): Promise<void> {
+export async function handleScrape(context: ScrapeContext, exchange: Exchange): Promise<void> {
   const into = new Exposition(prefersOpenMetrics(exchange.header('accept')));
-  exposeProcess(into, site.productVersion);
-  await exposeRoom(into, site.config.workDir);
-  await site.expose(into);
+  exposeProcess(into, context.productVersion);
+  await exposeDiskSpace(into, context.config.workDir);
+  await context.expose(into);
   exchange.send({ status: 200, contentType: into.contentType, body: into.finish() });
 }
 
-async function exposeRoom(into: Exposition, workDir: string): Promise<void> {
-  const room = await inTime(readDiskRoom(workDir));
-  if (room === undefined) return;
-  const { bytes, usedPart } = room;
+async function exposeDiskSpace(into: Exposition, workDir: string): Promise<void> {
+  const space = await withMetricTimeout(readDiskSpace(workDir));
+  if (space === undefined) return;
+  const { bytes, usedPart } = space;
   into.add('mesoctl_work_dir_free_bytes', 'Room on the disk of the work directory.', bytes.free);
   into.add('mesoctl_work_dir_size_bytes', 'Size of the disk of the work directory.', bytes.total);
   into.add('mesoctl_work_dir_used_ratio', 'Used part of its blocks or inodes, whichever are scarcer.', usedPart);

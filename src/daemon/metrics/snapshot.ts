@@ -10,7 +10,7 @@ export type Metric = readonly [name: string, value: number];
 
 /** How long to serialize before yielding to the event loop. */
 const SLICE_MS = 5;
-const METRICS_BETWEEN_LOOKS = 500;
+const METRICS_PER_CLOCK_CHECK = 500;
 /** Matches names that need no JSON escaping. Almost all do not, and this test is cheaper than `JSON.stringify`. */
 const PLAIN = /^[\w/%.*:-]*$/;
 
@@ -19,7 +19,7 @@ export function sortByName(metrics: Iterable<Metric>): readonly Metric[] {
 }
 
 /** Serializes the metrics, yielding between slices. The result is therefore not an atomic snapshot. */
-export async function writeSnapshot(metrics: Iterable<Metric>): Promise<readonly BodyPart[]> {
+export async function serializeMetricsSnapshot(metrics: Iterable<Metric>): Promise<readonly BodyPart[]> {
   const parts: BodyPart[] = [];
   let text = '{';
   let separator = '';
@@ -29,7 +29,7 @@ export async function writeSnapshot(metrics: Iterable<Metric>): Promise<readonly
     text += `${separator}${PLAIN.test(name) ? `"${name}"` : JSON.stringify(name)}:${formatDouble(value)}`;
     separator = ',';
     count += 1;
-    if (count % METRICS_BETWEEN_LOOKS !== 0 || performance.now() < endsAtMs) continue;
+    if (count % METRICS_PER_CLOCK_CHECK !== 0 || performance.now() < endsAtMs) continue;
     parts.push(BodyPart.of(text));
     text = '';
     await setImmediate();

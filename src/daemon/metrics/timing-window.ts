@@ -20,8 +20,8 @@ const QUANTILES: readonly (readonly [string, number])[] = [
 
 const HOUR_MS = 3_600_000;
 const SLICES = 12;
-const CLASS_WIDTH = Math.log(1.02);
-const LEAST_MS = 0.001;
+const BUCKET_WIDTH = Math.log(1.02);
+const MIN_MS = 0.001;
 
 interface Slice {
   readonly number: number;
@@ -58,8 +58,8 @@ export class TimingWindow {
     const slice = this.#currentSlice();
     slice.min = Math.min(slice.min, durationMs);
     slice.max = Math.max(slice.max, durationMs);
-    const place = Math.round(Math.log(Math.max(durationMs, LEAST_MS)) / CLASS_WIDTH);
-    slice.classes.set(place, (slice.classes.get(place) ?? 0) + 1);
+    const bucket = Math.round(Math.log(Math.max(durationMs, MIN_MS)) / BUCKET_WIDTH);
+    slice.classes.set(bucket, (slice.classes.get(bucket) ?? 0) + 1);
   }
 
   /**
@@ -93,7 +93,7 @@ export class TimingWindow {
   #classes(): readonly (readonly [place: number, values: number])[] {
     const sum = new Map<number, number>();
     for (const { classes } of this.#slices)
-      for (const [place, values] of classes) sum.set(place, (sum.get(place) ?? 0) + values);
+      for (const [bucket, values] of classes) sum.set(bucket, (sum.get(bucket) ?? 0) + values);
     return [...sum].sort(([a], [b]) => a - b);
   }
 }
@@ -101,9 +101,9 @@ export class TimingWindow {
 /** Returns the value at the one-based `rank`. */
 function quantile(classes: readonly (readonly [place: number, values: number])[], rank: number): number {
   let seen = 0;
-  for (const [place, values] of classes) {
+  for (const [bucket, values] of classes) {
     seen += values;
-    if (seen >= rank) return Math.exp(place * CLASS_WIDTH);
+    if (seen >= rank) return Math.exp(bucket * BUCKET_WIDTH);
   }
-  return Math.exp((classes.at(-1)?.[0] ?? 0) * CLASS_WIDTH);
+  return Math.exp((classes.at(-1)?.[0] ?? 0) * BUCKET_WIDTH);
 }

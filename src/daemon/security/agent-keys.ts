@@ -14,12 +14,12 @@ import { KeyRing } from '../../net/key-ring.js';
 import { pinOf, publicKeyOf } from '../../security/certificates/certificate.js';
 import type { AgentConfig } from '../config/agent-config.js';
 import { aliasesOf } from './aliases.js';
-import { askLeader } from './ask-leader.js';
-import { joinCluster, namesToAsk } from './join-cluster.js';
-import { heldToken } from './join-token.js';
+import { requestCertificate } from './ask-leader.js';
+import { joinCluster, requestedCertificateNames } from './join-cluster.js';
+import { loadJoinToken } from './join-token.js';
 import { type NodeKeys, readKeys, writeKeys } from './key-files.js';
-import { persist } from './persist.js';
-import { hasAllNames, isRenewalDue, LOOK_INTERVAL_MS } from './renewal.js';
+import { retryWithBackoff } from './persist.js';
+import { hasAllNames, isRenewalDue, RENEWAL_CHECK_INTERVAL_MS } from './renewal.js';
 
 export interface AgentKeysOptions {
   readonly config: Pick<AgentConfig, 'allowedHosts' | 'hostname' | 'masters' | 'token' | 'tokenFile' | 'workDir'>;
@@ -62,7 +62,7 @@ export class AgentKeys {
     this.#isAnnounced = true;
     const { logger, signal } = this.#options;
     const renew = () =>
-      persist(this.#options, 'this agent does not get the certificate that it should', () => this.renew());
+      retryWithBackoff(this.#options, 'this agent does not get the certificate that it should', () => this.renew());
     pause(withinMs * systemRandom.next(), undefined, { signal, ref: false })
       .then(renew)
       .catch((error: unknown) => {
@@ -73,7 +73,7 @@ export class AgentKeys {
       });
   }
 
-  /** Fetches a new certificate and the currently trusted CAs. Errors of `askLeader` propagate. */
+  /** Fetches a new certificate and the currently trusted CAs. Errors of `requestCertificate` propagate. */
   renew(): Promise<void> {
     this.#renewing ??= this.#renew().finally(() => {
       this.#renewing = undefined;
@@ -88,10 +88,10 @@ export class AgentKeys {
       authorities = [],
       certificate,
       vouchers,
-    } = await askLeader({
+    } = await requestCertificate({
       masters: masters?.() ?? config.masters,
       path: '/api/mesoctl/v1/renew',
-      request: { public_key: publicKeyOf(identity.key), names: namesToAsk(config.hostname, config.allowedHosts) },
+      request: { public_key: publicKeyOf(identity.key), names: requestedCertificateNames(config.hostname, config.allowedHosts) },
       trust: { role: 'master', keys: this.ring },
       signal,
     });
@@ -110,26 +110,26 @@ export class AgentKeys {
     for (let isFirst = true; !signal.aborted; isFirst = false)
       try {
         if (isRenewalDue(this.ring.identity, clock.now().unixMs))
-          await persist(this.#options, 'the certificate of this agent ends, and nobody renews it', () => this.renew());
+          await retryWithBackoff(this.#options, 'the certificate of this agent ends, and nobody renews it', () => this.renew());
         else if (isFirst && lacksNames)
-          await persist(this.#options, 'cannot add host names to the certificate of this agent', () => this.renew());
+          await retryWithBackoff(this.#options, 'cannot add host names to the certificate of this agent', () => this.renew());
         // Add jitter, because agents are often started together.
-        await pause(LOOK_INTERVAL_MS * (0.5 + systemRandom.next()), undefined, { signal, ref: false });
+        await pause(RENEWAL_CHECK_INTERVAL_MS * (0.5 + systemRandom.next()), undefined, { signal, ref: false });
       } catch (error) {
         if (signal.aborted) return;
         logger.error({ error: messageOf(error) }, 'the certificate of this agent is not renewed');
-        await pause(LOOK_INTERVAL_MS, undefined, { signal, ref: false }).catch(() => undefined);
+        await pause(RENEWAL_CHECK_INTERVAL_MS, undefined, { signal, ref: false }).catch(() => undefined);
       }
   }
 }
 
 async function join(options: AgentKeysOptions, former?: NodeKeys): Promise<NodeKeys> {
   const { config, logger, signal } = options;
-  const token = heldToken(config);
+  const token = loadJoinToken(config);
   if (token === undefined) throw new MesoError('BAD_INPUT', 'an agent enters a secured cluster with a join token');
-  const request = { kind: 'AGENT' as const, names: namesToAsk(config.hostname, config.allowedHosts) };
+  const request = { kind: 'AGENT' as const, names: requestedCertificateNames(config.hostname, config.allowedHosts) };
   const attempt = () => joinCluster({ former, masters: config.masters, token, request, signal });
-  const keys = await (former === undefined ? persist(options, 'no master lets this agent join', attempt) : attempt());
+  const keys = await (former === undefined ? retryWithBackoff(options, 'no master lets this agent join', attempt) : attempt());
   await writeKeys(config.workDir, keys);
   logger.info({}, 'this agent has joined the cluster; it needs no token any more');
   return keys;
@@ -141,7 +141,7 @@ async function join(options: AgentKeysOptions, former?: NodeKeys): Promise<NodeK
  */
 async function joinAgain(options: AgentKeysOptions, former: NodeKeys): Promise<NodeKeys | undefined> {
   try {
-    const token = heldToken(options.config);
+    const token = loadJoinToken(options.config);
     if (token === undefined || former.authorities.some((pem) => pinOf(pem) === token.pin)) return undefined;
     return await join(options, former);
   } catch (error) {

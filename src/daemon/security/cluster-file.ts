@@ -4,22 +4,22 @@
  */
 import { closeSync, fsyncSync, openSync, writeSync } from 'node:fs';
 import { MesoError, messageOf } from '../../base/error.js';
-import type { Authority } from '../../security/certificates/certificate.js';
+import type { CertificateAuthority } from '../../security/certificates/certificate.js';
 import { certificatesIn, keyIn } from '../../security/certificates/pem.js';
 import { isKeyOf } from '../../security/certificates/verify-node.js';
-import { readGiven } from '../config/given-file.js';
-import { refuseReaders } from './key-files.js';
+import { readFlagFile } from '../config/given-file.js';
+import { requirePrivateFile } from './key-files.js';
 
-export interface ClusterFile {
+export interface SecurityFile {
   /** The CA that signs new certificates. */
-  readonly authority: Authority;
+  readonly authority: CertificateAuthority;
   /** All trusted CA certificates, newest first. */
   readonly authorities: readonly string[];
 }
 
 /** Throws BAD_INPUT if the file is invalid, or NOT_ALLOWED if other users can access it. */
-export function readClusterFile(path: string): ClusterFile {
-  const text = readGiven('--security-file', path);
+export function readSecurityFile(path: string): SecurityFile {
+  const text = readFlagFile('--security-file', path);
   const key = keyIn(text);
   const authorities = certificatesIn(text);
   const certificate = key && authorities.find((pem) => isKeyOf(key, pem));
@@ -27,12 +27,12 @@ export function readClusterFile(path: string): ClusterFile {
     throw new MesoError('BAD_INPUT', `--security-file: ${path} has no authority of a cluster, certificate and key`, {
       suggestions: ['mesoctl security init --out cluster.pem', 'mesoctl security export --out cluster.pem'],
     });
-  refuseReaders(path);
+  requirePrivateFile(path);
   return { authority: { certificate, key }, authorities };
 }
 
 /** Creates the file with mode 0600. Throws BAD_INPUT if it exists or cannot be created. */
-export function writeClusterFile(path: string, { authority, authorities }: ClusterFile): void {
+export function writeSecurityFile(path: string, { authority, authorities }: SecurityFile): void {
   let file: number;
   try {
     file = openSync(path, 'wx', 0o600);

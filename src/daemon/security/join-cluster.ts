@@ -9,13 +9,13 @@ import { isCertificateName } from '../../security/certificates/names.js';
 import { isKeyOf } from '../../security/certificates/verify-node.js';
 import type { JoinRequest } from '../../wire/gen/mesoctl-security.js';
 import { aliasesOf } from './aliases.js';
-import { askLeader } from './ask-leader.js';
-import type { HeldToken } from './join-token.js';
+import { requestCertificate } from './ask-leader.js';
+import type { ConfiguredJoinToken } from './join-token.js';
 import type { NodeKeys } from './key-files.js';
 
 export interface JoinOptions {
   readonly masters: readonly string[];
-  readonly token: HeldToken;
+  readonly token: ConfiguredJoinToken;
   readonly request: Omit<JoinRequest, 'public_key' | 'token'>;
   /** Existing keys that are no longer trusted. Presenting them preserves the node's identity. */
   readonly former?: NodeKeys | undefined;
@@ -23,16 +23,16 @@ export interface JoinOptions {
 }
 
 /** Returns the host names to request for a node's certificate. The master determines the IP addresses. */
-export function namesToAsk(announced: string | undefined, allowedHosts?: readonly string[]): string[] {
+export function requestedCertificateNames(announced: string | undefined, allowedHosts?: readonly string[]): string[] {
   const names = [announced, hostname(), ...aliasesOf(allowedHosts)];
   return [...new Set(names.filter((name) => name !== undefined))].filter(isCertificateName);
 }
 
-/** Obtains this node's keys with a join token. Errors of `askLeader` propagate. */
+/** Obtains this node's keys with a join token. Errors of `requestCertificate` propagate. */
 export async function joinCluster({ former, masters, request, signal, token }: JoinOptions): Promise<NodeKeys> {
   const { key, publicKey } =
     former === undefined ? createKey() : { key: former.key, publicKey: publicKeyOf(former.key) };
-  const answer = await askLeader({
+  const answer = await requestCertificate({
     masters,
     path: '/api/mesoctl/v1/join',
     request: { ...request, token: token.text, public_key: publicKey },

@@ -1,21 +1,21 @@
 /** Loads and parses a node's join token, `mcj_ID.SECRET.PIN`. Only masters can verify it. */
 import { MesoError } from '../../base/error.js';
-import { pastedToken } from '../../security/tokens/pasted.js';
+import { normalizePastedToken } from '../../security/tokens/pasted.js';
 import { readJoinToken } from '../../security/tokens/tokens.js';
 import type { DaemonConfig } from '../config/daemon-config.js';
-import { readGiven } from '../config/given-file.js';
+import { readFlagFile } from '../config/given-file.js';
 
 /** A join token. `pin` is the digest of the cluster's CA. */
-export interface HeldToken {
+export interface ConfiguredJoinToken {
   readonly text: string;
   readonly pin: string;
 }
 
 /** Reads --token or --token-file. Returns undefined if neither is set, and throws BAD_INPUT for a malformed token. */
-export function heldToken({ token, tokenFile }: Pick<DaemonConfig, 'token' | 'tokenFile'>): HeldToken | undefined {
-  const text = token ?? (tokenFile === undefined ? undefined : readGiven('--token-file', tokenFile));
+export function loadJoinToken({ token, tokenFile }: Pick<DaemonConfig, 'token' | 'tokenFile'>): ConfiguredJoinToken | undefined {
+  const text = token ?? (tokenFile === undefined ? undefined : readFlagFile('--token-file', tokenFile));
   if (text === undefined) return undefined;
-  const pasted = pastedToken(text);
+  const pasted = normalizePastedToken(text);
   const pin = readJoinToken(pasted)?.pin;
   if (pin !== undefined) return { text: pasted, pin };
   throw new MesoError(

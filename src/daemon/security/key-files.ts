@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { MesoError, messageOf } from '../../base/error.js';
 import { writeDurably } from '../../base/system/durable-file.js';
 import { readTextFileSync } from '../../base/system/read-text.js';
-import type { Authority } from '../../security/certificates/certificate.js';
+import type { CertificateAuthority } from '../../security/certificates/certificate.js';
 import { certificatesIn, keyIn } from '../../security/certificates/pem.js';
 import { isKeyOf } from '../../security/certificates/verify-node.js';
 import type { NodeIdentity } from '../../security/identity.js';
@@ -18,7 +18,7 @@ const FILES = { authorities: 'ca.pem', authorityKey: 'ca.key', certificate: 'nod
 
 export interface NodeKeys extends NodeIdentity {
   /** Masters only: the signing CA, which is one of `authorities`. */
-  readonly authority?: Authority | undefined;
+  readonly authority?: CertificateAuthority | undefined;
 }
 
 export function securityDirectory(workDir: string): string {
@@ -51,7 +51,7 @@ export function readKeys(workDir: string): NodeKeys | undefined {
   return { certificate, key, authorities, authority, ...(vouchers.length > 0 && { vouchers }) };
 }
 
-function readAuthority(directory: string, authorities: readonly string[]): Authority {
+function readAuthority(directory: string, authorities: readonly string[]): CertificateAuthority {
   const text = read(directory, FILES.authorityKey);
   const key = keyIn(text);
   const certificate = key && [...certificatesIn(text), ...authorities].find((pem) => isKeyOf(key, pem));
@@ -83,7 +83,7 @@ export async function writeKeys(workDir: string, keys: NodeKeys): Promise<void> 
 function read(directory: string, name: string): string {
   const path = join(directory, name);
   try {
-    if (name.endsWith('.key')) refuseReaders(path);
+    if (name.endsWith('.key')) requirePrivateFile(path);
     return readTextFileSync(path);
   } catch (error) {
     throw error instanceof MesoError ? error : damaged(directory, messageOf(error), error);
@@ -91,7 +91,7 @@ function read(directory: string, name: string): string {
 }
 
 /** Throws NOT_ALLOWED if other users can access the key file, since they could impersonate the node. */
-export function refuseReaders(path: string): void {
+export function requirePrivateFile(path: string): void {
   if ((statSync(path).mode & 0o077) === 0) return;
   throw new MesoError('NOT_ALLOWED', `others may read the key in ${path}`, {
     details: { path },

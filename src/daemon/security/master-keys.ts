@@ -14,18 +14,18 @@ import { MASTER_DNS_NAMES } from '../../net/dns-names.js';
 import { isWildcard } from '../../net/ip.js';
 import { KeyRing } from '../../net/key-ring.js';
 import {
-  type Authority,
-  createAuthority,
+  type CertificateAuthority,
+  createCertificateAuthority,
   createKey,
-  issue,
+  issueNodeCertificate,
   publicKeyOf,
 } from '../../security/certificates/certificate.js';
 import { isCertificateName } from '../../security/certificates/names.js';
-import { nameIn } from '../../security/certificates/verify-node.js';
+import { unverifiedNodeName } from '../../security/certificates/verify-node.js';
 import type { NodeIdentity, NodeName } from '../../security/identity.js';
 import type { MasterConfig } from '../config/master-config.js';
 import { aliasesOf } from './aliases.js';
-import { readClusterFile } from './cluster-file.js';
+import { readSecurityFile } from './cluster-file.js';
 import { type NodeKeys, readKeys, securityDirectory, writeKeys } from './key-files.js';
 import { hasAllNames, isRenewalDue } from './renewal.js';
 
@@ -38,11 +38,11 @@ export interface MasterKeysOptions {
   readonly join?: (() => Promise<NodeKeys>) | undefined;
 }
 
-interface Following {
+interface CaUpdate {
   readonly authorities?: readonly string[] | undefined;
-  readonly ofMasters?: Authority | undefined;
-  readonly ofAgents?: Authority | undefined;
-  readonly forClients?: Authority | undefined;
+  readonly ofMasters?: CertificateAuthority | undefined;
+  readonly ofAgents?: CertificateAuthority | undefined;
+  readonly forClients?: CertificateAuthority | undefined;
   readonly vouchers?: readonly string[] | undefined;
   readonly revoked: ReadonlySet<string>;
 }
@@ -54,14 +54,14 @@ export class MasterKeys {
   readonly #config: AddressConfig;
   readonly #clock: Clock;
   readonly #node: NodeName;
-  #authority: Authority;
-  #ofAgents: Authority;
+  #authority: CertificateAuthority;
+  #ofAgents: CertificateAuthority;
   /** The CA that signs the certificate presented to clients: `#authority`, or its successor during a rotation. */
-  #forClients: Authority;
+  #forClients: CertificateAuthority;
   /** Tail of the promise chain that serializes renewals and CA updates. */
-  #settled: Promise<void> = Promise.resolve();
+  #queueTail: Promise<void> = Promise.resolve();
 
-  private constructor(keys: NodeKeys & { readonly authority: Authority }, isNew: boolean, options: MasterKeysOptions) {
+  private constructor(keys: NodeKeys & { readonly authority: CertificateAuthority }, isNew: boolean, options: MasterKeysOptions) {
     const { authority, ...identity } = keys;
     this.ring = new KeyRing(identity);
     this.isNew = isNew;
@@ -78,7 +78,7 @@ export class MasterKeys {
     const { config, clock, join } = options;
     const known = readKeys(config.workDir);
     const nowMs = clock.now().unixMs;
-    const keys = known ?? (join === undefined ? begin(config, nowMs) : await join());
+    const keys = known ?? (join === undefined ? createInitialKeys(config, nowMs) : await join());
     const { authority } = keys;
     if (authority === undefined)
       throw new MesoError(
@@ -95,12 +95,12 @@ export class MasterKeys {
   }
 
   /** The CA that signs master certificates. */
-  get authority(): Authority {
+  get authority(): CertificateAuthority {
     return this.#authority;
   }
 
   /** The CA that signs agent certificates. It can differ from the masters' CA during a rotation. */
-  get authorityOfAgents(): Authority {
+  get authorityOfAgents(): CertificateAuthority {
     return this.#ofAgents;
   }
 
@@ -110,20 +110,20 @@ export class MasterKeys {
 
   /** Issues a new certificate if renewal is due or the current one lacks one of this master's names. */
   renew(): Promise<void> {
-    return this.#inTurn(() => this.#settle(this.ring.identity));
+    return this.#serialize(() => this.#reconcile(this.ring.identity));
   }
 
   /**
    * Updates the trusted CAs (newest first), the signing CAs and the revoked nodes. Omitted fields keep their values.
    */
-  follow({ authorities, forClients, ofAgents, ofMasters, revoked, vouchers }: Following): Promise<void> {
-    return this.#inTurn(() => {
+  follow({ authorities, forClients, ofAgents, ofMasters, revoked, vouchers }: CaUpdate): Promise<void> {
+    return this.#serialize(() => {
       const { revoked: _, vouchers: former = [], ...identity } = this.ring.identity;
       this.#authority = ofMasters ?? this.#authority;
       this.#ofAgents = ofAgents ?? this.#ofAgents;
       this.#forClients = forClients ?? this.#forClients;
       const known = vouchers ?? former;
-      return this.#settle({
+      return this.#reconcile({
         ...identity,
         authorities: authorities ?? identity.authorities,
         ...(known.length > 0 && { vouchers: known }),
@@ -132,16 +132,16 @@ export class MasterKeys {
     });
   }
 
-  #inTurn(change: () => Promise<void>): Promise<void> {
-    const done = this.#settled.then(change);
-    this.#settled = done.catch(() => undefined);
+  #serialize(change: () => Promise<void>): Promise<void> {
+    const done = this.#queueTail.then(change);
+    this.#queueTail = done.catch(() => undefined);
     return done;
   }
 
   /**
    * Replaces certificates and trusted CAs together, so that the presented certificate always chains to a trusted CA.
    */
-  async #settle({ ofNewest, ...wanted }: NodeIdentity): Promise<void> {
+  async #reconcile({ ofNewest, ...wanted }: NodeIdentity): Promise<void> {
     const next = {
       ...wanted,
       certificate: this.#currentOf(this.#authority, wanted.certificate),
@@ -151,7 +151,7 @@ export class MasterKeys {
   }
 
   /** Returns `known` if it is still current, and otherwise issues a new certificate from `authority`. */
-  #currentOf(authority: Authority, known: string | undefined): string {
+  #currentOf(authority: CertificateAuthority, known: string | undefined): string {
     const nowMs = this.#clock.now().unixMs;
     const names = namesOf(this.#config);
     const isCurrent =
@@ -168,9 +168,9 @@ export class MasterKeys {
 }
 
 /** Creates the initial keys of a master that bootstraps a cluster. */
-function begin(config: MasterKeysOptions['config'], nowMs: number): NodeKeys {
-  const file = config.securityFile === undefined ? undefined : readClusterFile(config.securityFile);
-  const authority = file?.authority ?? createAuthority({ nowMs });
+function createInitialKeys(config: MasterKeysOptions['config'], nowMs: number): NodeKeys {
+  const file = config.securityFile === undefined ? undefined : readSecurityFile(config.securityFile);
+  const authority = file?.authority ?? createCertificateAuthority({ nowMs });
   const { key } = createKey();
   const node = { role: 'master', id: randomUuid() } as const;
   const certificate = certify(authority, { node, key, names: namesOf(config), nowMs });
@@ -178,10 +178,10 @@ function begin(config: MasterKeysOptions['config'], nowMs: number): NodeKeys {
 }
 
 function certify(
-  authority: Authority,
-  { key, ...rest }: { readonly key: string } & Pick<Parameters<typeof issue>[0], 'names' | 'node' | 'nowMs'>,
+  authority: CertificateAuthority,
+  { key, ...rest }: { readonly key: string } & Pick<Parameters<typeof issueNodeCertificate>[0], 'names' | 'node' | 'nowMs'>,
 ): string {
-  return issue({ ...rest, authority, publicKey: publicKeyOf(key) });
+  return issueNodeCertificate({ ...rest, authority, publicKey: publicKeyOf(key) });
 }
 
 /**
@@ -189,7 +189,7 @@ function certify(
  * certificate, which is then renewed.
  */
 function nodeOf({ certificate }: NodeKeys, { config }: MasterKeysOptions): NodeName {
-  const node = nameIn(new X509Certificate(certificate));
+  const node = unverifiedNodeName(new X509Certificate(certificate));
   if (node?.role === 'master') return node;
   throw new MesoError(
     'WORK_DIR_CORRUPT',

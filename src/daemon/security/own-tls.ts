@@ -13,15 +13,15 @@ import type { Address } from '../../net/address.js';
 import { dialAsServer } from '../../net/dial.js';
 import type { KeyRing } from '../../net/key-ring.js';
 import type { SecurePort } from '../../net/secure-port.js';
-import { type OwnCertificate, serverOptions, type TlsRules, whyUnusable } from '../../net/tls-context.js';
+import { type CertificateAndKey, tlsServerOptions, type TlsRules, validateTlsSettings } from '../../net/tls-context.js';
 import { certificatesIn } from '../../security/certificates/pem.js';
-import { readGiven } from '../config/given-file.js';
+import { readFlagFile } from '../config/given-file.js';
 import type { TlsConfig } from '../config/tls-flags.js';
-import { readShown, watchShown } from './shown-files.js';
+import { readCertificateFiles, watchCertificateFiles } from './shown-files.js';
 
-export interface OwnTls {
+export interface OperatorTls {
   /** The most recently loaded certificate and key. */
-  readonly shown: OwnCertificate | undefined;
+  readonly shown: CertificateAndKey | undefined;
   readonly onShown: SecurePort['onShown'];
   readonly rules: TlsRules;
   readonly takesPlain: boolean;
@@ -32,7 +32,7 @@ export interface OwnTls {
 }
 
 /** Loads the TLS settings. Throws BAD_INPUT, naming the invalid flag. */
-export function readOwnTls(config: TlsConfig, logger: Logger): OwnTls {
+export function readOperatorTls(config: TlsConfig, logger: Logger): OperatorTls {
   const { tlsCertFile, tlsEnabled, tlsKeyFile, tlsRequiresClientCert, tlsSupportsDowngrade } = config;
   if ((tlsCertFile === undefined) !== (tlsKeyFile === undefined) || (tlsEnabled === true && tlsCertFile === undefined))
     throw new MesoError('BAD_INPUT', '--ssl-cert-file and --ssl-key-file belong together', {
@@ -50,15 +50,15 @@ export function readOwnTls(config: TlsConfig, logger: Logger): OwnTls {
     tlsCertFile !== undefined && tlsKeyFile !== undefined && tlsEnabled !== false
       ? { certificate: tlsCertFile, key: tlsKeyFile }
       : undefined;
-  const shown = files && readShown(files);
-  const problem = whyUnusable(shown, rules);
+  const shown = files && readCertificateFiles(files);
+  const problem = validateTlsSettings(shown, rules);
   if (problem !== undefined) throw new MesoError('BAD_INPUT', `the flags --ssl-... do not work together: ${problem}`);
-  const watch = files && shown && watchShown(files, shown, { logger });
+  const watch = files && shown && watchCertificateFiles(files, shown, { logger });
   const tls = {
     shown,
     onShown:
       watch &&
-      ((listener: (next: OwnCertificate) => void) =>
+      ((listener: (next: CertificateAndKey) => void) =>
         watch((next) => {
           tls.shown = next;
           listener(next);
@@ -73,7 +73,7 @@ export function readOwnTls(config: TlsConfig, logger: Logger): OwnTls {
 
 /** Returns a listener's TLS settings, or undefined for plain HTTP. Pass `cluster` in a secured cluster. */
 export function securePortOf(
-  { onShown, rules, shown, takesPlain }: OwnTls,
+  { onShown, rules, shown, takesPlain }: OperatorTls,
   cluster?: { readonly keys: KeyRing; readonly mode: 'optional' | 'required' },
 ): SecurePort | undefined {
   if (cluster === undefined && shown === undefined) return undefined;
@@ -82,7 +82,7 @@ export function securePortOf(
 }
 
 /** A master's services process and web UI connect to its port without a certificate, and use TLS only in a secured cluster. */
-export function warnAboutOwnClients({ rules, shown, takesPlain }: OwnTls, isSecured: boolean, logger: Logger): void {
+export function warnAboutOwnClients({ rules, shown, takesPlain }: OperatorTls, isSecured: boolean, logger: Logger): void {
   const isRefused = isSecured ? rules.requiresClientCertificate === true : shown !== undefined && !takesPlain;
   if (!isRefused) return;
   const remedy = isSecured ? 'remove --ssl-require-client-cert' : 'add --ssl-support-downgrade, or secure the cluster';
@@ -93,8 +93,8 @@ export function warnAboutOwnClients({ rules, shown, takesPlain }: OwnTls, isSecu
  * Returns a dialer for v0 drivers that use TLS. It presents the server certificate, because drivers may require a
  * client certificate.
  */
-export function dialerOfDrivers(tls: OwnTls, keys: KeyRing | undefined): (address: Address) => Socket {
-  return (address) => dialAsServer(address, serverOptions(tls.shown, keys?.identity, tls.rules), tls.verifiesDrivers);
+export function dialerOfDrivers(tls: OperatorTls, keys: KeyRing | undefined): (address: Address) => Socket {
+  return (address) => dialAsServer(address, tlsServerOptions(tls.shown, keys?.identity, tls.rules), tls.verifiesDrivers);
 }
 
 function versionsOf(config: TlsConfig): Pick<TlsRules, 'minVersion' | 'maxVersion'> {
@@ -116,7 +116,7 @@ function versionsOf(config: TlsConfig): Pick<TlsRules, 'minVersion' | 'maxVersio
 
 /** Reads CA certificates from --ssl-ca-file and --ssl-ca-dir, ignoring files in the directory that hold none. */
 function readAuthorities({ tlsCaDir, tlsCaFile }: TlsConfig): readonly string[] | undefined {
-  const ofFile = tlsCaFile === undefined ? [] : certificatesIn(readGiven('--ssl-ca-file', tlsCaFile));
+  const ofFile = tlsCaFile === undefined ? [] : certificatesIn(readFlagFile('--ssl-ca-file', tlsCaFile));
   const found = [...ofFile, ...(tlsCaDir === undefined ? [] : readDirectory(tlsCaDir))];
   if (found.length > 0) return [...new Set(found)];
   if (tlsCaFile === undefined && tlsCaDir === undefined) return undefined;

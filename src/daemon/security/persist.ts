@@ -8,15 +8,15 @@ import { BackOff, pause } from '../../client/back-off.js';
 
 const RETRY = { firstMs: 1_000, maxMs: 60_000 };
 /** Errors that need an operator, so retrying is pointless. */
-const FINAL: ReadonlySet<MesoErrorCode> = new Set(['JOIN_REFUSED', 'TLS_UNKNOWN_CA', 'REFUSED', 'BAD_INPUT', 'DISK']);
+const NON_RETRYABLE: ReadonlySet<MesoErrorCode> = new Set(['JOIN_REFUSED', 'TLS_UNKNOWN_CA', 'REFUSED', 'BAD_INPUT', 'DISK']);
 
 /**
- * Retries `attempt` until it succeeds, logging `trouble` after each failure. Rejects with a non-retryable error or the
+ * Retries `attempt` until it succeeds, logging `failureMessage` after each failure. Rejects with a non-retryable error or the
  * signal's reason.
  */
-export async function persist<T>(
+export async function retryWithBackoff<T>(
   { logger, signal }: { readonly logger: Logger; readonly signal: AbortSignal },
-  trouble: string,
+  failureMessage: string,
   attempt: () => Promise<T>,
 ): Promise<T> {
   const retry = new BackOff(RETRY, systemRandom);
@@ -25,9 +25,9 @@ export async function persist<T>(
       return await attempt();
     } catch (error) {
       signal.throwIfAborted();
-      if (error instanceof MesoError && FINAL.has(error.code)) throw error;
+      if (error instanceof MesoError && NON_RETRYABLE.has(error.code)) throw error;
       const retryMs = retry.nextMs();
-      logger.warn({ error: messageOf(error), retryMs }, trouble);
+      logger.warn({ error: messageOf(error), retryMs }, failureMessage);
       await pause(retryMs, signal);
       signal.throwIfAborted();
     }

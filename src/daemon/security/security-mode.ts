@@ -15,7 +15,7 @@ export type SecurityMode =
   | 'optional'
   | 'required';
 
-export interface SecurityQuestion {
+export interface SecurityModeInput {
   readonly daemon: 'master' | 'agent';
   /** The value of --security. */
   readonly asked: SecurityMode | undefined;
@@ -30,8 +30,8 @@ export interface SecurityQuestion {
 }
 
 /** Throws BAD_INPUT for contradictory flags, or ADDRESS_NOT_ALLOWED for a reachable address without authentication. */
-export function chooseSecurity(question: SecurityQuestion): SecurityMode {
-  const { asked, daemon, enters, hasKeys, insecure, ips, workDir } = question;
+export function chooseSecurity(input: SecurityModeInput): SecurityMode {
+  const { asked, daemon, enters, hasKeys, insecure, ips, workDir } = input;
   const name = ips.find((ip) => !isIpAddress(ip));
   if (name !== undefined)
     throw new MesoError('BAD_INPUT', `--ip takes an IP address, not '${name}'`, { suggestions: ['--ip 127.0.0.1'] });
@@ -39,14 +39,14 @@ export function chooseSecurity(question: SecurityQuestion): SecurityMode {
   if (hasKeys || enters !== undefined) {
     const what = hasKeys ? `${workDir} belongs to a secured cluster` : `${enters} is for secured clusters`;
     if (asked === 'off')
-      throw new MesoError('BAD_INPUT', `${what}: leave out --security off`, { suggestions: waysBack(question) });
+      throw new MesoError('BAD_INPUT', `${what}: leave out --security off`, { suggestions: unsecureSuggestions(input) });
     if (insecure && asked === undefined)
-      throw new MesoError('BAD_INPUT', `${what}: leave out --insecure`, { suggestions: waysBack(question) });
+      throw new MesoError('BAD_INPUT', `${what}: leave out --insecure`, { suggestions: unsecureSuggestions(input) });
   }
   if (insecure && asked === 'required')
     throw new MesoError('BAD_INPUT', '--insecure and --security required contradict each other: leave out --insecure');
   if (hasKeys || enters !== undefined) return asked ?? 'required';
-  if (daemon === 'agent') return checkOpenAgent(question, reachable);
+  if (daemon === 'agent') return checkOpenAgent(input, reachable);
   if (asked !== undefined && asked !== 'off') return asked;
   if (reachable === undefined || insecure) return 'off';
   if (asked === 'off') throw openToOthers(reachable, [`--ip ${reachable}   (and the cluster is secured)`]);
@@ -54,7 +54,7 @@ export function chooseSecurity(question: SecurityQuestion): SecurityMode {
 }
 
 /** Chooses the mode of an agent that has neither keys nor a join token. */
-function checkOpenAgent({ asked, insecure }: SecurityQuestion, reachable: string | undefined): SecurityMode {
+function checkOpenAgent({ asked, insecure }: SecurityModeInput, reachable: string | undefined): SecurityMode {
   const token = '--token mcj_...   (from a master: mesoctl token create --join agent)';
   if (asked !== undefined && asked !== 'off')
     throw new MesoError('BAD_INPUT', `--security ${asked}: this agent is in no secured cluster yet`, {
@@ -72,7 +72,7 @@ function openToOthers(ip: string, better: readonly string[]): MesoError {
   );
 }
 
-function waysBack({ hasKeys, workDir }: SecurityQuestion): readonly string[] {
+function unsecureSuggestions({ hasKeys, workDir }: SecurityModeInput): readonly string[] {
   return hasKeys
     ? [`to open the cluster on purpose, move ${securityDirectory(workDir)} away first, on every node`]
     : [];

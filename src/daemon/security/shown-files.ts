@@ -6,47 +6,47 @@
 import { messageOf } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
 import type { SecurePort } from '../../net/secure-port.js';
-import { type OwnCertificate, whyUnusable } from '../../net/tls-context.js';
-import { readGiven } from '../config/given-file.js';
+import { type CertificateAndKey, validateTlsSettings } from '../../net/tls-context.js';
+import { readFlagFile } from '../config/given-file.js';
 
-export interface ShownFiles {
+export interface CertificateFiles {
   readonly certificate: string;
   readonly key: string;
 }
 
-const LOOK_INTERVAL_MS = 60_000;
+const RELOAD_INTERVAL_MS = 60_000;
 
 /** Reads the certificate and key. Throws BAD_INPUT if either is unreadable. */
-export function readShown({ certificate, key }: ShownFiles): OwnCertificate {
-  return { certificate: readGiven('--ssl-cert-file', certificate), key: readGiven('--ssl-key-file', key) };
+export function readCertificateFiles({ certificate, key }: CertificateFiles): CertificateAndKey {
+  return { certificate: readFlagFile('--ssl-cert-file', certificate), key: readFlagFile('--ssl-key-file', key) };
 }
 
-/** Returns a function that subscribes to changes of the files. `shown` is their initial content. */
-export function watchShown(
-  files: ShownFiles,
-  shown: OwnCertificate,
-  { everyMs = LOOK_INTERVAL_MS, logger }: { readonly everyMs?: number; readonly logger: Logger },
+/** Returns a function that subscribes to changes of the files. `initial` is their initial content. */
+export function watchCertificateFiles(
+  files: CertificateFiles,
+  initial: CertificateAndKey,
+  { everyMs = RELOAD_INTERVAL_MS, logger }: { readonly everyMs?: number; readonly logger: Logger },
 ): NonNullable<SecurePort['onShown']> {
   return (listener) => {
-    let last = shown;
-    let told = '';
-    const look = () => {
-      const next = readShown(files);
+    let last = initial;
+    let lastError = '';
+    const reload = () => {
+      const next = readCertificateFiles(files);
       if (next.certificate === last.certificate && next.key === last.key) return;
-      const problem = whyUnusable(next, {});
+      const problem = validateTlsSettings(next, {});
       if (problem !== undefined) throw new Error(problem);
       last = next;
-      told = '';
+      lastError = '';
       listener(next);
       logger.info({ file: files.certificate }, 'this port shows a new certificate');
     };
     const timer = setInterval(() => {
       try {
-        look();
+        reload();
       } catch (error) {
         const detail = messageOf(error);
-        if (detail !== told) logger.warn({ error: detail }, 'the new certificate cannot be used: the old one stays');
-        told = detail;
+        if (detail !== lastError) logger.warn({ error: detail }, 'the new certificate cannot be used: the old one stays');
+        lastError = detail;
       }
     }, everyMs).unref();
     return () => clearInterval(timer);

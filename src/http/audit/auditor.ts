@@ -8,9 +8,9 @@
 import type { IncomingMessage } from 'node:http';
 import type { Clock } from '../../base/clock.js';
 import type { Caller } from '../../security/caller.js';
-import type { Need } from '../access.js';
-import { Guesses } from '../guesses.js';
-import { objectOf } from './object-of.js';
+import type { RequiredPermission } from '../access.js';
+import { LoginRateLimiter } from '../guesses.js';
+import { auditObjectOf } from './object-of.js';
 
 export interface AuditLine {
   readonly event: 'call' | 'request' | 'login' | 'logout' | 'join' | 'refused';
@@ -36,7 +36,7 @@ export interface AuditorOptions {
 
 export class Auditor {
   readonly #options: AuditorOptions;
-  readonly #strangers = new Guesses();
+  readonly #anonymousLimiter = new LoginRateLimiter();
 
   constructor(options: AuditorOptions) {
     this.#options = options;
@@ -51,11 +51,11 @@ export class Auditor {
   note({ caller, remoteIp, request }: AuditedRequest, status: number, line: AuditLine | undefined): void {
     const isDenied = status === 401 || status === 403 || status === 429;
     // A 401 without credentials is just the normal authentication challenge.
-    const isAsked = status === 401 && request.headers.authorization === undefined;
-    if (line === undefined && (!isDenied || isAsked)) return;
+    const isChallenge = status === 401 && request.headers.authorization === undefined;
+    if (line === undefined && (!isDenied || isChallenge)) return;
     const { member, clock, write } = this.#options;
     const { unixMs } = clock.now();
-    if (isDenied && caller.proof === 'none' && !this.#strangers.admits(line?.event ?? '', remoteIp, unixMs)) return;
+    if (isDenied && caller.proof === 'none' && !this.#anonymousLimiter.admits(line?.event ?? '', remoteIp, unixMs)) return;
     write(
       JSON.stringify({
         time: new Date(unixMs).toISOString(),
@@ -73,20 +73,20 @@ export class Auditor {
 }
 
 /** Returns the audit entry for an API call, or undefined if the call is not audited. */
-export function lineOfCall(type: string, need: Need, call: object): AuditLine | undefined {
-  const isTold = need === 'own-change' || actionsOf(need).some((action) => !READS.test(action));
-  return isTold ? { event: 'call', action: type, object: objectOf(type, call) } : undefined;
+export function auditLineOfCall(type: string, need: RequiredPermission, call: object): AuditLine | undefined {
+  const isAudited = need === 'own-change' || actionsOf(need).some((action) => !READS.test(action));
+  return isAudited ? { event: 'call', action: type, object: auditObjectOf(type, call) } : undefined;
 }
 
-/** Like `lineOfCall`, for other HTTP requests. `isRead` is true for a read-only method. */
-export function lineOfRequest(
+/** Like `auditLineOfCall`, for other HTTP requests. `isRead` is true for a read-only method. */
+export function auditLineOfRequest(
   { method, path, query }: { readonly method: string; readonly path: string; readonly query: URLSearchParams },
-  need: Need,
+  need: RequiredPermission,
   isRead: boolean,
 ): AuditLine | undefined {
   const actions = actionsOf(need);
-  const isTold = isRead ? actions.some((action) => FILES.test(action)) : actions.length > 0;
-  return isTold ? { event: 'request', action: `${method} ${path}`, object: query.get('path') ?? undefined } : undefined;
+  const isAudited = isRead ? actions.some((action) => FILES.test(action)) : actions.length > 0;
+  return isAudited ? { event: 'request', action: `${method} ${path}`, object: query.get('path') ?? undefined } : undefined;
 }
 
 function outcomeOf(status: number): string {
@@ -97,7 +97,7 @@ function outcomeOf(status: number): string {
 const READS = /^(view|get|wait)_/;
 const FILES = /^access_/;
 
-function actionsOf(need: Need): readonly string[] {
+function actionsOf(need: RequiredPermission): readonly string[] {
   if (typeof need === 'string' || 'allOf' in need) return [];
   return need.at === 'object' ? need.actions : [need.action];
 }

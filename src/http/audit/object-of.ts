@@ -24,18 +24,18 @@ const NAMES = [
   'schedule',
   'level',
 ] as const;
-const MOST_CHARS = 200;
-const MOST_LISTED = 5;
+const MAX_CHARS = 200;
+const MAX_LISTED = 5;
 
-export function objectOf(type: string, call: object): string | undefined {
+export function auditObjectOf(type: string, call: object): string | undefined {
   const payload = field(call, type.toLowerCase());
   const named = nameOf(payload) ?? nameOf(call);
-  return named?.slice(0, MOST_CHARS);
+  return named?.slice(0, MAX_CHARS);
 }
 
-function nameOf(thing: unknown): string | undefined {
+function nameOf(message: unknown): string | undefined {
   for (const name of NAMES) {
-    const text = textOf(field(thing, name));
+    const text = textOf(field(message, name));
     if (text !== undefined && text !== '') return text;
   }
   return undefined;
@@ -46,16 +46,16 @@ function textOf(value: unknown): string | undefined {
   if (typeof value === 'string') return value;
   if (typeof value === 'number') return String(value);
   if (Array.isArray(value)) {
-    const texts = value.slice(0, MOST_LISTED).map((item) => textOf(item) ?? '');
-    const more = value.length > MOST_LISTED ? [`and ${value.length - MOST_LISTED} more`] : [];
+    const texts = value.slice(0, MAX_LISTED).map((item) => textOf(item) ?? '');
+    const more = value.length > MAX_LISTED ? [`and ${value.length - MAX_LISTED} more`] : [];
     return [...texts, ...more].join(' ');
   }
   // Mesos ids are messages with a `value`. For a nested container, the innermost id is enough.
   return textOf(field(value, 'value') ?? field(value, 'hostname')) ?? nameOf(value);
 }
 
-function field(thing: unknown, name: string): unknown {
-  return typeof thing === 'object' && thing !== null && Object.hasOwn(thing, name)
-    ? (thing as Readonly<Record<string, unknown>>)[name]
+function field(message: unknown, name: string): unknown {
+  return typeof message === 'object' && message !== null && Object.hasOwn(message, name)
+    ? (message as Readonly<Record<string, unknown>>)[name]
     : undefined;
 }

@@ -5,45 +5,45 @@
  * Invariant: however the input is split, the buffer is at most twice the pending data, and only short request heads are
  * scanned repeatedly.
  */
-import { type LaneRule, mayBecomePlain, type PlainHead, readPlainHead } from './plain-head.js';
+import { type FastPathRule, mayBecomeSimpleHead, type SimpleRequestHead, parseSimpleHead } from './plain-head.js';
 
-export interface LaneReaderOptions {
-  readonly rule: LaneRule;
+export interface FastPathReaderOptions {
+  readonly rule: FastPathRule;
   readonly maxHeadBytes: number;
   readonly maxBodyBytes: number;
 }
 
 /** What the buffered bytes start with. `other` is a request that the fast path cannot handle. */
-export type Held = 'nothing' | 'part-of-head' | 'part-of-body' | 'other';
+export type BufferedInputKind = 'nothing' | 'part-of-head' | 'part-of-body' | 'other';
 
 /** `body` is a view of the input buffer. `size` is the length of head and body in bytes. */
-type OnRequest = (head: PlainHead, body: Buffer, size: number) => void;
+type OnRequest = (head: SimpleRequestHead, body: Buffer, size: number) => void;
 
 const CR = 0x0d;
 const LF = 0x0a;
-const NO_ROOM = Buffer.alloc(0);
+const EMPTY_BUFFER = Buffer.alloc(0);
 const END_OF_HEAD = Buffer.from('\r\n\r\n');
 /** Size of the parsed head cache. A client's heads differ only in Content-Length. */
 const KNOWN_HEADS = 8;
 
-export class LaneReader {
-  readonly #options: LaneReaderOptions;
+export class FastPathReader {
+  readonly #options: FastPathReaderOptions;
   /** Parsed heads, keyed by their text. */
-  readonly #heads = new Map<string, PlainHead>();
+  readonly #heads = new Map<string, SimpleRequestHead>();
   /**
    * Buffer of pending bytes. A list of chunks would cost hundreds of bytes each, or retain their large parent buffers.
    */
-  #room = NO_ROOM;
+  #buffer = EMPTY_BUFFER;
   #heldBytes = 0;
   /** Total size of the request whose body is incomplete. */
   #wantedBytes = 0;
-  #held: Held = 'nothing';
+  #held: BufferedInputKind = 'nothing';
 
-  constructor(options: LaneReaderOptions) {
+  constructor(options: FastPathReaderOptions) {
     this.#options = options;
   }
 
-  get held(): Held {
+  get held(): BufferedInputKind {
     return this.#held;
   }
 
@@ -54,24 +54,24 @@ export class LaneReader {
 
   push(chunk: Buffer, onRequest: OnRequest): void {
     if (this.#held === 'nothing') {
-      this.#cut(chunk, onRequest);
+      this.#parse(chunk, onRequest);
       return;
     }
     this.#hold(chunk, this.#held);
-    if (this.#held !== 'other' && this.#heldBytes >= this.#wantedBytes) this.#cut(this.takeHeld(), onRequest);
+    if (this.#held !== 'other' && this.#heldBytes >= this.#wantedBytes) this.#parse(this.takeHeld(), onRequest);
   }
 
   /** Removes and returns everything received since the last complete request. */
   takeHeld(): Buffer {
-    const bytes = this.#room.subarray(0, this.#heldBytes);
-    this.#room = NO_ROOM;
+    const bytes = this.#buffer.subarray(0, this.#heldBytes);
+    this.#buffer = EMPTY_BUFFER;
     this.#heldBytes = 0;
     this.#wantedBytes = 0;
     this.#held = 'nothing';
     return bytes;
   }
 
-  #cut(bytes: Buffer, onRequest: OnRequest): void {
+  #parse(bytes: Buffer, onRequest: OnRequest): void {
     let at = 0;
     while (at < bytes.length) {
       // Some clients end a body with an empty line (RFC 9112, section 2.2). Given only that, Node's parser would soon answer 408 to no request.
@@ -82,7 +82,7 @@ export class LaneReader {
       const end = bytes.indexOf(END_OF_HEAD, at);
       const head = end < 0 ? undefined : this.#headOf(bytes, at, end);
       if (head === undefined) {
-        this.#hold(bytes.subarray(at), end < 0 && this.#mayGoOn(bytes, at) ? 'part-of-head' : 'other');
+        this.#hold(bytes.subarray(at), end < 0 && this.#mayComplete(bytes, at) ? 'part-of-head' : 'other');
         return;
       }
       const from = end + END_OF_HEAD.length;
@@ -97,31 +97,31 @@ export class LaneReader {
     }
   }
 
-  #hold(bytes: Buffer, held: Held): void {
+  #hold(bytes: Buffer, held: BufferedInputKind): void {
     const size = this.#heldBytes + bytes.length;
-    if (size > this.#room.length) {
+    if (size > this.#buffer.length) {
       // Grow gradually, because announcing a large body costs the client nothing.
-      const room = Buffer.allocUnsafe(Math.max(size, Math.min(2 * size, this.#wantedBytes)));
-      this.#room.copy(room, 0, 0, this.#heldBytes);
-      this.#room = room;
+      const grown = Buffer.allocUnsafe(Math.max(size, Math.min(2 * size, this.#wantedBytes)));
+      this.#buffer.copy(grown, 0, 0, this.#heldBytes);
+      this.#buffer = grown;
     }
-    bytes.copy(this.#room, this.#heldBytes);
+    bytes.copy(this.#buffer, this.#heldBytes);
     this.#heldBytes = size;
     this.#held = held;
   }
 
-  #mayGoOn(bytes: Buffer, at: number): boolean {
+  #mayComplete(bytes: Buffer, at: number): boolean {
     const { maxHeadBytes, rule } = this.#options;
-    return bytes.length - at <= maxHeadBytes && mayBecomePlain(bytes.toString('latin1', at), rule);
+    return bytes.length - at <= maxHeadBytes && mayBecomeSimpleHead(bytes.toString('latin1', at), rule);
   }
 
-  #headOf(bytes: Buffer, at: number, end: number): PlainHead | undefined {
+  #headOf(bytes: Buffer, at: number, end: number): SimpleRequestHead | undefined {
     const { maxBodyBytes, maxHeadBytes, rule } = this.#options;
     if (end - at > maxHeadBytes) return undefined;
     const text = bytes.toString('latin1', at, end);
     const known = this.#heads.get(text);
     if (known !== undefined) return known;
-    const head = readPlainHead(text, rule);
+    const head = parseSimpleHead(text, rule);
     if (head === undefined || head.bodyBytes > maxBodyBytes) return undefined;
     if (this.#heads.size === KNOWN_HEADS) this.#heads.clear();
     this.#heads.set(text, head);

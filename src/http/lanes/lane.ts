@@ -8,40 +8,40 @@
 import type { Socket } from 'node:net';
 import type { Rejection } from '../../base/rejection.js';
 import { type BodyBudget, tooLarge } from '../body.js';
-import type { AnswerHeaders, Carrier, RequestHead } from '../carrier.js';
+import type { HttpResponseHeaders, HttpTransport, RequestHead } from '../carrier.js';
 import type { HttpLimits } from '../http-limits.js';
-import type { AnswerTexts } from './answer-texts.js';
-import { LaneReader } from './lane-reader.js';
-import type { LaneRule, PlainHead } from './plain-head.js';
+import type { ResponseSerializer } from './answer-texts.js';
+import { FastPathReader } from './lane-reader.js';
+import type { FastPathRule, SimpleRequestHead } from './plain-head.js';
 
-export interface LaneOptions {
-  readonly rule: LaneRule;
+export interface FastPathOptions {
+  readonly rule: FastPathRule;
   readonly limits: HttpLimits;
   /** Memory budget, charged from a request's first byte until its response is written. */
   readonly budget: BodyBudget;
-  readonly texts: AnswerTexts;
-  onRequest(carrier: Carrier): void;
+  readonly texts: ResponseSerializer;
+  onRequest(transport: HttpTransport): void;
   onTooSlow(socket: Socket): void;
   /** Returns whether an idle connection may stay open past its timeout. */
   tryExempt(socket: Socket): boolean;
   /** Hands the socket to `node:http`. */
   serve(socket: Socket): void;
   /** Called when the connection has closed or been handed over. */
-  onEnd(lane: Lane): void;
+  onEnd(connection: FastPathConnection): void;
 }
 
 const MAX_HEAD_BYTES = 4096;
 /** Reading pauses at this many pending requests. */
 const MAX_UNANSWERED = 1024;
 
-class LaneRequest implements Carrier {
+class FastPathRequest implements HttpTransport {
   readonly request: RequestHead;
   /** The serialized response as a Latin-1 string, once it is ready. */
   answer: string | undefined;
 
   constructor(
-    private readonly lane: Lane,
-    { headers, url }: PlainHead,
+    private readonly lane: FastPathConnection,
+    { headers, url }: SimpleRequestHead,
     private readonly body: Buffer,
     /** Length of head and body in bytes. */
     readonly size: number,
@@ -57,34 +57,34 @@ class LaneRequest implements Carrier {
     return this.body.length > maxBytes ? tooLarge(maxBytes) : this.body;
   }
 
-  send(status: number, headers: AnswerHeaders, body: Buffer | undefined): void {
+  send(status: number, headers: HttpResponseHeaders, body: Buffer | undefined): void {
     this.answer = this.lane.texts.of(status, headers, body);
     this.lane.writeSoon();
   }
 }
 
-export class Lane {
+export class FastPathConnection {
   readonly socket: Socket;
-  readonly #options: LaneOptions;
-  readonly #reader: LaneReader;
+  readonly #options: FastPathOptions;
+  readonly #reader: FastPathReader;
   /** Requests whose response has not been written, oldest first. */
-  readonly #unanswered: LaneRequest[] = [];
+  readonly #unanswered: FastPathRequest[] = [];
   #unansweredBytes = 0;
   #budgetBytes = 0;
   #willWrite = false;
   /** Start of the current wait: for the next request, the rest of a request, or the client to read. */
   #sinceMs = performance.now();
 
-  constructor(socket: Socket, options: LaneOptions) {
+  constructor(socket: Socket, options: FastPathOptions) {
     const { limits, rule } = options;
     this.socket = socket;
     this.#options = options;
     const maxHeadBytes = Math.min(MAX_HEAD_BYTES, limits.maxHeaderBytes);
-    this.#reader = new LaneReader({ rule, maxHeadBytes, maxBodyBytes: limits.maxBodyBytes });
+    this.#reader = new FastPathReader({ rule, maxHeadBytes, maxBodyBytes: limits.maxBodyBytes });
     for (const [event, listener] of this.#listeners) socket.on(event, listener);
   }
 
-  get texts(): AnswerTexts {
+  get texts(): ResponseSerializer {
     return this.#options.texts;
   }
 
@@ -123,11 +123,11 @@ export class Lane {
     const count = this.#unanswered.length;
     reader.push(chunk, this.#onRequest);
     if (reader.held !== held || this.#unanswered.length > count) this.#sinceMs = performance.now();
-    this.#goOn();
+    this.#updateFlow();
   };
 
-  readonly #onRequest = (head: PlainHead, body: Buffer, size: number): void => {
-    const request = new LaneRequest(this, head, body, size);
+  readonly #onRequest = (head: SimpleRequestHead, body: Buffer, size: number): void => {
+    const request = new FastPathRequest(this, head, body, size);
     this.#unanswered.push(request);
     this.#unansweredBytes += size;
     this.#options.onRequest(request);
@@ -154,10 +154,10 @@ export class Lane {
 
   #onProgress(): void {
     this.#sinceMs = performance.now();
-    this.#goOn();
+    this.#updateFlow();
   }
 
-  #goOn(): void {
+  #updateFlow(): void {
     const { socket } = this;
     const { length } = this.#unanswered;
     if (!socket.writable) return;
@@ -165,10 +165,10 @@ export class Lane {
     const canRead = this.#count(this.#unansweredBytes + this.#reader.neededBytes) && this.#reader.held !== 'other';
     if (socket.writableNeedDrain || length >= (canRead ? MAX_UNANSWERED : 1)) socket.pause();
     else if (canRead) socket.resume();
-    else this.#leave();
+    else this.#handOver();
   }
 
-  #leave(): void {
+  #handOver(): void {
     const { socket } = this;
     for (const [event, listener] of this.#listeners) socket.off(event, listener);
     // Push back a single buffer, because Node's parser takes over the socket and may stall between two.
@@ -189,7 +189,7 @@ export class Lane {
     const { budget } = this.#options;
     const more = bytes - this.#budgetBytes;
     if (more <= 0) budget.give(-more);
-    else if (!budget.maybeTake(more)) return false;
+    else if (!budget.tryReserve(more)) return false;
     this.#budgetBytes = bytes;
     return true;
   }

@@ -4,10 +4,10 @@
  */
 import type { Socket } from 'node:net';
 import { BodyBudget } from '../body.js';
-import type { Diversion } from '../diversion.js';
-import { AnswerTexts } from './answer-texts.js';
-import { Lane, type LaneOptions } from './lane.js';
-import { pathOf } from './plain-head.js';
+import type { ProtocolSniffer } from '../diversion.js';
+import { ResponseSerializer } from './answer-texts.js';
+import { FastPathConnection, type FastPathOptions } from './lane.js';
+import { matchFastPath } from './plain-head.js';
 
 /**
  * The fast path's budget as a fraction of `maxBodyBytesInFlight`. It is separate because these bodies are read before
@@ -15,18 +15,18 @@ import { pathOf } from './plain-head.js';
  */
 const SHARE_OF_BODIES = 1 / 8;
 
-export class Lanes implements Diversion {
-  readonly #options: LaneOptions;
-  readonly #open = new Set<Lane>();
+export class HttpFastPath implements ProtocolSniffer {
+  readonly #options: FastPathOptions;
+  readonly #open = new Set<FastPathConnection>();
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(options: Omit<LaneOptions, 'budget' | 'texts' | 'onEnd'>) {
+  constructor(options: Omit<FastPathOptions, 'budget' | 'texts' | 'onEnd'>) {
     const { keepAliveTimeoutMs, maxBodyBytesInFlight } = options.limits;
     this.#options = {
       ...options,
       budget: new BodyBudget(maxBodyBytesInFlight * SHARE_OF_BODIES),
-      texts: new AnswerTexts(keepAliveTimeoutMs),
-      onEnd: (lane) => this.#forget(lane),
+      texts: new ResponseSerializer(keepAliveTimeoutMs),
+      onEnd: (connection) => this.#forget(connection),
     };
   }
 
@@ -35,27 +35,27 @@ export class Lanes implements Diversion {
   }
 
   claims(firstLine: string): boolean {
-    return pathOf(firstLine, this.#options.rule) !== undefined;
+    return matchFastPath(firstLine, this.#options.rule) !== undefined;
   }
 
   take(socket: Socket): void {
-    this.#open.add(new Lane(socket, this.#options));
+    this.#open.add(new FastPathConnection(socket, this.#options));
     // Sweep after pending input has been read, in case this process was the one that stalled.
     const sweepSoon = () => setImmediate(() => this.#sweep());
     this.#timer ??= setInterval(sweepSoon, this.#options.limits.connectionCheckIntervalMs);
   }
 
   closeIdle(isExempt: (socket: Socket) => boolean): void {
-    for (const lane of this.#open) lane.closeIfIdle(isExempt);
+    for (const connection of this.#open) connection.closeIfIdle(isExempt);
   }
 
   #sweep(): void {
     const nowMs = performance.now();
-    for (const lane of this.#open) lane.closeIfOverdue(nowMs);
+    for (const connection of this.#open) connection.closeIfOverdue(nowMs);
   }
 
-  #forget(lane: Lane): void {
-    this.#open.delete(lane);
+  #forget(connection: FastPathConnection): void {
+    this.#open.delete(connection);
     if (this.#open.size > 0) return;
     clearInterval(this.#timer);
     this.#timer = undefined;

@@ -5,13 +5,13 @@
  */
 
 /** Selects the requests that may use the fast path. They must never get a streaming response. */
-export interface LaneRule {
+export interface FastPathRule {
   readonly paths: readonly string[];
   /** Lowercase name of a header that the request must have. */
   readonly header: string;
 }
 
-export interface PlainHead {
+export interface SimpleRequestHead {
   readonly url: string;
   /** By lower-case name. */
   readonly headers: Readonly<Record<string, string>>;
@@ -22,13 +22,13 @@ const HEADER = /^([A-Za-z0-9-]+):([\x20-\x7e]*)$/;
 const NOT_PLAIN = ['transfer-encoding', 'content-encoding', 'expect', 'upgrade'];
 
 /** Returns the rule's path that the request line in `text` matches, if any. */
-export function pathOf(text: string, { paths }: LaneRule): string | undefined {
+export function matchFastPath(text: string, { paths }: FastPathRule): string | undefined {
   return paths.find((path) => text.startsWith(`POST ${path} HTTP/1.1\r\n`));
 }
 
 /** Parses a head without its final CRLF CRLF. Returns undefined if the request is not simple. */
-export function readPlainHead(text: string, rule: LaneRule): PlainHead | undefined {
-  const url = pathOf(text, rule);
+export function parseSimpleHead(text: string, rule: FastPathRule): SimpleRequestHead | undefined {
+  const url = matchFastPath(text, rule);
   if (url === undefined) return undefined;
   const headers: Record<string, string> = {};
   for (const line of text.split('\r\n').slice(1)) {
@@ -48,7 +48,7 @@ export function readPlainHead(text: string, rule: LaneRule): PlainHead | undefin
 }
 
 /** Whether an incomplete head could still turn out to be a simple request. */
-export function mayBecomePlain(text: string, rule: LaneRule): boolean {
+export function mayBecomeSimpleHead(text: string, rule: FastPathRule): boolean {
   if (/(?<!\r)\n|[^\x20-\x7e\r\n]/.test(text)) return false;
-  return text.includes('\n') ? pathOf(text, rule) !== undefined : true;
+  return text.includes('\n') ? matchFastPath(text, rule) !== undefined : true;
 }

@@ -7,18 +7,18 @@ import type { Logger } from '../../base/system/logger.js';
 import type { MessageFormat } from '../../wire/media-type.js';
 import { decodeMessage } from '../../wire/message-body.js';
 import type { MessageType } from '../../wire/schema.js';
-import { LargeBodies } from './large-bodies.js';
+import { LargeBodyDecoder } from './large-bodies.js';
 
 /** Bodies up to this size decode in tens of milliseconds at most, even on a slow machine. */
 const SMALL_BYTES = 256 * 1024;
 
 export class CallDecoder {
-  readonly #large: LargeBodies;
+  readonly #large: LargeBodyDecoder;
   /** Per connection, the last call that is being decoded asynchronously or is queued behind one. */
-  readonly #turns = new Map<object, Promise<void>>();
+  readonly #pending = new Map<object, Promise<void>>();
 
   constructor(logger: Logger) {
-    this.#large = new LargeBodies(logger);
+    this.#large = new LargeBodyDecoder(logger);
   }
 
   /** Decodes a body. Later calls with the same `connection` wait for this one. */
@@ -29,15 +29,15 @@ export class CallDecoder {
     body: Uint8Array,
   ): T | Rejection | Promise<T | Rejection> {
     const isSmall = body.length <= SMALL_BYTES;
-    const before = this.#turns.get(connection);
+    const before = this.#pending.get(connection);
     if (isSmall && before === undefined) return decodeMessage(format, type, body);
     const message = Promise.resolve(before).then(() =>
       isSmall ? decodeMessage(format, type, body) : this.#large.decode(format, type, body),
     );
     // Wait one more tick, so that the handler processes this call before the next.
-    const turn = message.then(() => new Promise<void>((resolve) => setImmediate(resolve)));
-    this.#turns.set(connection, turn);
-    void turn.then(() => this.#turns.get(connection) === turn && this.#turns.delete(connection));
+    const done = message.then(() => new Promise<void>((resolve) => setImmediate(resolve)));
+    this.#pending.set(connection, done);
+    void done.then(() => this.#pending.get(connection) === done && this.#pending.delete(connection));
     return message;
   }
 

@@ -11,10 +11,10 @@ import * as api from '../../wire/gen/mesoctl-api.js';
 import * as scheduler from '../../wire/gen/scheduler.js';
 import { decodeMessage } from '../../wire/message-body.js';
 import type { DecodeReply, DecodeRequest } from './messages.js';
-import { cut, type Piece } from './pieces.js';
+import { splitTree, type TreeChunk } from './pieces.js';
 
 /** Values per chunk, which the main thread can receive in a few milliseconds. */
-const PIECE_VALUES = 10_000;
+const CHUNK_VALUES = 10_000;
 
 const CALLS = new Map(
   [agent.Call, executor.Call, master.Call, ofAgent.Call, api.Call, scheduler.Call, ...Object.values(internal)].map(
@@ -23,24 +23,24 @@ const CALLS = new Map(
 );
 
 const port = present(parentPort, 'this file runs as a worker');
-let pieces: Iterator<Piece> | undefined;
+let chunks: Iterator<TreeChunk> | undefined;
 /** The next chunk, prepared while the main thread processes the previous one. */
-let ahead: IteratorResult<Piece> | undefined;
+let ahead: IteratorResult<TreeChunk> | undefined;
 
-function answer(request: DecodeRequest): DecodeReply {
+function handleRequest(request: DecodeRequest): DecodeReply {
   if (request.kind === 'decode') {
-    pieces = undefined;
+    chunks = undefined;
     const type = present(CALLS.get(request.type), 'calls are decoded here');
     const message = decodeMessage<object>(request.format, type, request.bytes);
     if (isRejection(message)) return { kind: 'malformed', message: message.message };
-    pieces = cut(message, PIECE_VALUES);
+    chunks = splitTree(message, CHUNK_VALUES);
   }
-  const next = ahead ?? present(pieces, 'pieces belong to a message').next();
+  const next = ahead ?? present(chunks, 'pieces belong to a message').next();
   return next.done === true ? { kind: 'complete' } : { kind: 'piece', piece: next.value };
 }
 
 port.on('message', (request: DecodeRequest) => {
   if (request.kind === 'decode') ahead = undefined;
-  port.postMessage(answer(request));
-  ahead = pieces?.next();
+  port.postMessage(handleRequest(request));
+  ahead = chunks?.next();
 });

@@ -10,7 +10,7 @@ import { openWorker } from '../../base/system/worker.js';
 import type { MessageFormat } from '../../wire/media-type.js';
 import type { MessageType } from '../../wire/schema.js';
 import type { DecodeReply, DecodeRequest } from './messages.js';
-import { Assembly } from './pieces.js';
+import { TreeAssembler } from './pieces.js';
 
 /** Maximum total size of queued bodies, which the server's body budget no longer covers. */
 const MAX_WAITING_BYTES = 128 * 1024 * 1024;
@@ -23,7 +23,7 @@ interface Waiting {
   readonly timer: NodeJS.Timeout;
 }
 
-export class LargeBodies {
+export class LargeBodyDecoder {
   #worker: Worker | undefined;
   #waiting: Waiting | undefined;
   #last: Promise<unknown> = Promise.resolve();
@@ -46,7 +46,7 @@ export class LargeBodies {
     this.#last = message.then(() => {
       this.#waitingBytes -= bytes.length;
       if (this.#waitingBytes === 0)
-        this.#idle = setTimeout(() => this.#end(new Error('nothing is left to do')), IDLE_MS).unref();
+        this.#idle = setTimeout(() => this.#stopWorker(new Error('nothing is left to do')), IDLE_MS).unref();
     });
     return message as Promise<T | Rejection>;
   }
@@ -54,17 +54,17 @@ export class LargeBodies {
   /** Stops the worker. Queued bodies fail with `unavailable`. */
   close(): void {
     this.#isClosed = true;
-    this.#end(new Error('the server closes'));
+    this.#stopWorker(new Error('the server closes'));
   }
 
   async #decode(request: DecodeRequest): Promise<object> {
     if (this.#isClosed) return reject('unavailable', 'The server is closing');
-    const assembly = new Assembly();
+    const assembly = new TreeAssembler();
     try {
-      let reply = await this.#ask(request);
+      let reply = await this.#callWorker(request);
       while (reply.kind === 'piece') {
         assembly.add(reply.piece);
-        reply = await this.#ask({ kind: 'next' });
+        reply = await this.#callWorker({ kind: 'next' });
       }
       return reply.kind === 'complete' ? assembly.whole : reject('malformed', reply.message);
     } catch (error) {
@@ -73,12 +73,12 @@ export class LargeBodies {
     }
   }
 
-  #ask(request: DecodeRequest): Promise<DecodeReply> {
+  #callWorker(request: DecodeRequest): Promise<DecodeReply> {
     this.#worker ??= this.#open();
     const worker = this.#worker;
     return new Promise((resolve, fail) => {
       const late = new Error(`no answer within ${DEADLINE_MS / 1000} s`);
-      const timer = setTimeout(() => this.#end(late), DEADLINE_MS);
+      const timer = setTimeout(() => this.#stopWorker(late), DEADLINE_MS);
       this.#waiting = { resolve, fail, timer };
       worker.postMessage(request);
     });
@@ -87,14 +87,14 @@ export class LargeBodies {
   #open(): Worker {
     const worker = openWorker(import.meta.url, 'decode-worker', { name: 'large bodies' });
     worker.on('message', (reply: DecodeReply) => this.#takeWaiting()?.resolve(reply));
-    worker.on('error', (error) => worker === this.#worker && this.#end(error));
-    worker.on('exit', () => worker === this.#worker && this.#end(new Error('its thread has ended')));
+    worker.on('error', (error) => worker === this.#worker && this.#stopWorker(error));
+    worker.on('exit', () => worker === this.#worker && this.#stopWorker(new Error('its thread has ended')));
     worker.unref();
     return worker;
   }
 
   /** Terminates the worker and fails the current request. The next body starts a new worker. */
-  #end(error: Error): void {
+  #stopWorker(error: Error): void {
     clearTimeout(this.#idle);
     void this.#worker?.terminate();
     this.#worker = undefined;

@@ -1,5 +1,5 @@
 import type { MessageFormat } from '../../wire/media-type.js';
-import type { Piece } from './pieces.js';
+import type { TreeChunk } from './pieces.js';
 
 /**
  * Protocol of the decode worker. `decode` returns the first chunk or an error, and each `next` returns the following
@@ -10,7 +10,7 @@ export type DecodeRequest =
   | { readonly kind: 'next' };
 
 export type DecodeReply =
-  | { readonly kind: 'piece'; readonly piece: Piece }
+  | { readonly kind: 'piece'; readonly piece: TreeChunk }
   | { readonly kind: 'complete' }
   /** The error of `decodeMessage`, whose code is always `malformed`. */
   | { readonly kind: 'malformed'; readonly message: string };

@@ -4,7 +4,7 @@
  * where possible, which is four times faster than structured cloning.
  */
 
-export interface Piece {
+export interface TreeChunk {
   /** Index of the target object or array, in the order in which they were opened. 0 is the root. */
   readonly into: number;
   /** Property names of the values. Undefined for an array, to which the values are appended. */
@@ -16,48 +16,48 @@ export interface Piece {
 }
 
 /** Number of characters or bytes that weigh as much as one value. */
-const TEXT_OF_ONE = 256;
+const CHARS_PER_VALUE = 256;
 
-/** Splits a tree into chunks of about `most` values. Strings are never split. */
-export function* cut(whole: object, most: number): Generator<Piece> {
+/** Splits a tree into chunks of about `maxValues` values. Strings are never split. */
+export function* splitTree(whole: object, maxValues: number): Generator<TreeChunk> {
   const large = new Set<unknown>();
   weigh(whole, (value, weight) => {
-    if (weight > most) large.add(value);
+    if (weight > maxValues) large.add(value);
   });
   const waiting = [whole];
   for (const [into, tree] of waiting.entries()) {
-    let piece = emptyPiece(into, tree);
+    let chunk = emptyChunk(into, tree);
     let weight = 0;
     for (const [key, value] of Object.entries(tree)) {
-      if (weight >= most) {
-        yield packed(piece);
-        piece = emptyPiece(into, tree);
+      if (weight >= maxValues) {
+        yield packed(chunk);
+        chunk = emptyChunk(into, tree);
         weight = 0;
       }
-      piece.keys?.push(key);
+      chunk.keys?.push(key);
       if (large.has(value)) {
-        piece.opened.push(piece.values.length);
+        chunk.opened.push(chunk.values.length);
         waiting.push(value as object);
-        piece.values.push(Array.isArray(value) ? [] : {});
+        chunk.values.push(Array.isArray(value) ? [] : {});
         weight += 1;
       } else {
-        piece.values.push(value);
+        chunk.values.push(value);
         weight += weigh(value);
       }
     }
-    yield packed(piece);
+    yield packed(chunk);
   }
 }
 
 /** Rebuilds a tree from its chunks. */
-export class Assembly {
+export class TreeAssembler {
   readonly whole: object = {};
   readonly #opened: object[] = [this.whole];
 
-  add({ into, keys, values: given, opened }: Piece): void {
+  add({ into, keys, values: given, opened }: TreeChunk): void {
     const values: readonly unknown[] = typeof given === 'string' ? JSON.parse(given) : given;
     const tree = this.#opened[into];
-    for (const place of opened) this.#opened.push(values[place] as object);
+    for (const index of opened) this.#opened.push(values[index] as object);
     if (Array.isArray(tree)) for (const value of values) tree.push(value);
     else
       keys?.forEach((key, at) => {
@@ -67,13 +67,13 @@ export class Assembly {
   }
 }
 
-function emptyPiece(into: number, tree: object) {
+function emptyChunk(into: number, tree: object) {
   const keys: string[] | undefined = Array.isArray(tree) ? undefined : [];
   return { into, keys, values: [] as unknown[], opened: [] as number[] };
 }
 
-function packed(piece: Piece): Piece {
-  return isJson(piece.values) ? { ...piece, values: JSON.stringify(piece.values) } : piece;
+function packed(chunk: TreeChunk): TreeChunk {
+  return isJson(chunk.values) ? { ...chunk, values: JSON.stringify(chunk.values) } : chunk;
 }
 
 /** Whether the value survives a JSON round trip. */
@@ -88,9 +88,9 @@ function isJson(value: unknown): boolean {
 
 /** Returns the weight of a tree in values. `visit` is called for each object and array, children first. */
 function weigh(value: unknown, visit?: (value: object, weight: number) => void): number {
-  if (typeof value === 'string') return 1 + value.length / TEXT_OF_ONE;
+  if (typeof value === 'string') return 1 + value.length / CHARS_PER_VALUE;
   if (typeof value !== 'object' || value === null) return 1;
-  if (ArrayBuffer.isView(value)) return 1 + value.byteLength / TEXT_OF_ONE;
+  if (ArrayBuffer.isView(value)) return 1 + value.byteLength / CHARS_PER_VALUE;
   let weight = 1;
   if (Array.isArray(value)) for (const child of value) weight += weigh(child, visit);
   else for (const key in value) weight += weigh((value as Readonly<Record<string, unknown>>)[key], visit);

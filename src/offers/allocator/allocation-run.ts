@@ -9,16 +9,16 @@
 import type { Random } from '../../base/random.js';
 import { Resources } from '../resources/resources.js';
 import type { OfferDecision } from './allocator.js';
-import type { AgentState, Client } from './allocator-state.js';
-import { isFirmScalar, type OfferContext, offerObstacle, pairObstacle, visibleTo } from './eligibility.js';
+import type { AgentState, AllocatorClient } from './allocator-state.js';
+import { isQuotaResource, type OfferContext, findOfferBlocker, findPairBlocker, visibleTo } from './eligibility.js';
 import type { Ledger } from './ledger.js';
 import type { MinAllocatable } from './min-allocatable.js';
-import { type FractionContext, withinFraction } from './offer-fraction.js';
-import { Measure } from './quantities.js';
+import { type FractionContext, limitToOfferFraction } from './offer-fraction.js';
+import { AmountsBuffer } from './quantities.js';
 import type { QuotaRun } from './quota-run.js';
 import type { RoleOrder } from './role-order.js';
 import type { RoleNode } from './role-tree.js';
-import { shrinkFirm, shrinkScalars } from './shrink.js';
+import { shrinkQuotaResources, shrinkScalars } from './shrink.js';
 
 export interface RunContext {
   readonly ledger: Ledger;
@@ -29,29 +29,29 @@ export interface RunContext {
 }
 
 /** Number of skipped sorter slots that cost as much as one budget unit, the check of one agent-client pair. */
-const SKIPS_PER_LOOK = 32;
+const SKIPS_PER_COST_UNIT = 32;
 
 /** Number of stage 1 guarantee checks that cost as much as one agent-client pair. */
-const ROLES_PER_LOOK = 8;
+const ROLES_PER_COST_UNIT = 8;
 
 /** Approximate cost of first computing an agent's `traits`, in agent-client pairs. */
-const LOOKS_PER_DESCRIPTION = 30;
+const TRAITS_COST = 30;
 
 /** Approximate cost of an offer, in agent-client pairs. Most of it is the caller building the message. */
-const LOOKS_PER_OFFER = 200;
+const OFFER_COST = 200;
 
 export class AllocationRun {
   readonly #agentSlots: Int32Array;
   #stage: 1 | 2;
   #position = 0;
-  #looked = 0;
+  #cost = 0;
   #offers: OfferDecision[] = [];
   /** Decided but not yet returned: agent slot -> client slot -> tagged resources. */
   readonly #held = new Map<number, Map<number, Resources>>();
   readonly #offeredShared = new Map<number, Resources>();
-  readonly #firm: Measure;
-  readonly #guaranteed: Measure;
-  readonly #obstacleContext: OfferContext;
+  readonly #offerAmounts: AmountsBuffer;
+  readonly #guaranteed: AmountsBuffer;
+  readonly #offerContext: OfferContext;
   readonly #fractionContext: FractionContext;
 
   /** @param quota Undefined if no role has quota. */
@@ -62,23 +62,23 @@ export class AllocationRun {
   ) {
     this.#agentSlots = agentSlots;
     this.#stage = quota?.hasUnsatisfied === true ? 1 : 2;
-    this.#firm = new Measure(context.ledger.names);
-    this.#guaranteed = new Measure(context.ledger.names);
+    this.#offerAmounts = new AmountsBuffer(context.ledger.names);
+    this.#guaranteed = new AmountsBuffer(context.ledger.names);
     const { filters, names } = context.ledger;
-    this.#obstacleContext = { minimum: context.minimum, filters };
+    this.#offerContext = { minimum: context.minimum, filters };
     const { maxOfferFraction, minimum, random } = context;
     this.#fractionContext = { maxOfferFraction, minimum, names, random };
     shuffleSlots(agentSlots, context.random);
   }
 
   /**
-   * Runs one slice of about `budget` agent-client pairs, where an offer costs `LOOKS_PER_OFFER`. Returns the offers and
+   * Runs one slice of about `budget` agent-client pairs, where an offer costs `OFFER_COST`. Returns the offers and
    * whether the run is complete.
    */
   step(budget: number): { readonly offers: readonly OfferDecision[]; readonly done: boolean } {
-    this.#looked = 0;
+    this.#cost = 0;
     this.#offers = [];
-    while (!this.#isDone && this.#looked < budget) this.#visitNext();
+    while (!this.#isDone && this.#cost < budget) this.#visitNext();
     return { offers: this.#offers, done: this.#isDone };
   }
 
@@ -124,10 +124,10 @@ export class AllocationRun {
       return;
     }
     const agent = this.context.ledger.agents[this.#agentSlots[this.#position++] ?? -1];
-    this.#looked++;
+    this.#cost++;
     if (agent === undefined) return;
     if (agent.active && agent.whitelisted) {
-      if (!agent.isDescribed) this.#looked += LOOKS_PER_DESCRIPTION;
+      if (!agent.isDescribed) this.#cost += TRAITS_COST;
       if (this.#stage === 1) this.#serveGuarantees(agent);
       else this.#serveFairShare(agent);
     }
@@ -144,8 +144,8 @@ export class AllocationRun {
     }
   }
 
-  #emit(agent: AgentState, client: Client, resources: Resources): void {
-    this.#looked += LOOKS_PER_OFFER;
+  #emit(agent: AgentState, client: AllocatorClient, resources: Resources): void {
+    this.#cost += OFFER_COST;
     this.#offers.push({ frameworkId: client.frameworkId, agentId: agent.id, role: client.role.path, resources });
   }
 
@@ -157,7 +157,7 @@ export class AllocationRun {
     const { roleOrder } = this.context;
     roleOrder.begin();
     for (let role = roleOrder.next(); role !== undefined; role = roleOrder.next()) {
-      this.#looked += 1 / ROLES_PER_LOOK;
+      this.#cost += 1 / ROLES_PER_COST_UNIT;
       this.#serveGuaranteeOf(agent, role, quota);
       if (agent.available.isEmpty) return;
     }
@@ -171,7 +171,7 @@ export class AllocationRun {
     for (let slot = order.next(); slot >= 0; slot = order.next()) {
       if (!this.#mayOffer(agent, slot)) continue;
       const client = this.context.ledger.clients[slot];
-      const visible = client === undefined ? undefined : this.#visibleOrSettled(agent, client);
+      const visible = client === undefined ? undefined : this.#visibleOrSkip(agent, client);
       if (client === undefined || visible === undefined) continue;
       this.#offerGuarantee(agent, client, visible, { wanted, quota });
       wanted = quota.findWanted(role);
@@ -181,26 +181,26 @@ export class AllocationRun {
 
   #offerGuarantee(
     agent: AgentState,
-    client: Client,
+    client: AllocatorClient,
     visible: Resources,
     { wanted, quota }: { readonly wanted: Float64Array; readonly quota: QuotaRun },
   ): void {
     const { ledger, random } = this.context;
-    const firm = this.#withinFraction(agent, client, visible).filter(isFirmScalar);
-    const guaranteed = shrinkScalars(firm, wanted, ledger.names, random);
+    const quotaResources = this.#withinFraction(agent, client, visible).filter(isQuotaResource);
+    const guaranteed = shrinkScalars(quotaResources, wanted, ledger.names, random);
     if (guaranteed.isEmpty) return;
     const limits = quota.remainingLimits(client.role);
     this.#guaranteed.take(guaranteed);
     for (let i = 0; i < limits.length; i++) limits[i] = (limits[i] ?? 0) - this.#guaranteed.all.get(i);
-    const additional = shrinkScalars(firm.subtract(guaranteed), quota.boundByHeadroom(limits), ledger.names, random);
+    const additional = shrinkScalars(quotaResources.subtract(guaranteed), quota.boundByHeadroom(limits), ledger.names, random);
     const role = client.role.path;
     const others = visible.filter(
-      (entry) => !isFirmScalar(entry) && (entry.kind.reservations.length === 0 || entry.kind.reservationRole === role),
+      (entry) => !isQuotaResource(entry) && (entry.kind.reservations.length === 0 || entry.kind.reservationRole === role),
     );
     const offer = guaranteed.add(additional).add(others);
-    if (offerObstacle(agent, client, offer, this.#obstacleContext) !== undefined) return;
+    if (findOfferBlocker(agent, client, offer, this.#offerContext) !== undefined) return;
     this.#commit(agent, client, offer, true);
-    quota.onGiven(this.#firm.take(offer).firm, 1);
+    quota.onOffered(this.#offerAmounts.take(offer).firm, 1);
   }
 
   // Stage 2.
@@ -208,12 +208,12 @@ export class AllocationRun {
   #serveFairShare(agent: AgentState): void {
     if (agent.available.isEmpty) return;
     const { ledger, roleOrder, minimum } = this.context;
-    if (agent.isSettledForAll(ledger.openClients) && !this.#held.has(agent.slot)) return;
+    if (agent.skipsAll(ledger.openClients) && !this.#held.has(agent.slot)) return;
     const isPlain = this.quota !== undefined && agent.traits(minimum).isPlain;
     if (isPlain && this.quota?.isSpent === true) return;
     roleOrder.begin();
     for (let role = roleOrder.next(); role !== undefined; role = roleOrder.next()) {
-      this.#looked += role.clientOrder.length / SKIPS_PER_LOOK;
+      this.#cost += role.clientOrder.length / SKIPS_PER_COST_UNIT;
       if (isPlain && this.quota?.isExhausted(role) === true) continue;
       this.#serveRole(agent, role);
       if (agent.available.isEmpty) return;
@@ -227,26 +227,26 @@ export class AllocationRun {
     for (let slot = order.next(); slot >= 0; slot = order.next()) {
       if (agent.isSettled(slot) || !this.#mayOffer(agent, slot)) continue;
       const client = clients[slot];
-      const visible = client === undefined ? undefined : this.#visibleOrSettled(agent, client);
+      const visible = client === undefined ? undefined : this.#visibleOrSkip(agent, client);
       if (client === undefined || visible === undefined) continue;
       this.#offerShare(agent, client, visible);
       if (agent.available.isEmpty) return;
     }
   }
 
-  #offerShare(agent: AgentState, client: Client, visible: Resources): void {
+  #offerShare(agent: AgentState, client: AllocatorClient, visible: Resources): void {
     const offer = this.#withinQuota(client, this.#withinFraction(agent, client, visible));
-    if (offer !== visible && offerObstacle(agent, client, offer, this.#obstacleContext) !== undefined) return;
+    if (offer !== visible && findOfferBlocker(agent, client, offer, this.#offerContext) !== undefined) return;
     this.#commit(agent, client, offer, this.#held.has(agent.slot));
-    this.quota?.onGiven(this.#firm.take(offer).firm, 2);
+    this.quota?.onOffered(this.#offerAmounts.take(offer).firm, 2);
   }
 
-  #withinQuota(client: Client, visible: Resources): Resources {
+  #withinQuota(client: AllocatorClient, visible: Resources): Resources {
     const { quota } = this;
     if (quota === undefined) return visible;
     const { ledger, random } = this.context;
     const target = quota.boundByHeadroom(quota.remainingLimits(client.role));
-    return shrinkFirm(visible, target, ledger.names, random);
+    return shrinkQuotaResources(visible, target, ledger.names, random);
   }
 
   // Both stages.
@@ -257,30 +257,30 @@ export class AllocationRun {
   }
 
   /** Applies `maxOfferFraction`, including what stage 1 already assigned. */
-  #withinFraction(agent: AgentState, client: Client, visible: Resources): Resources {
+  #withinFraction(agent: AgentState, client: AllocatorClient, visible: Resources): Resources {
     const held = this.#held.get(agent.slot)?.get(client.slot) ?? Resources.empty;
-    return withinFraction(this.#fractionContext, { agent, client }, visible, held);
+    return limitToOfferFraction(this.#fractionContext, { agent, client }, visible, held);
   }
 
   /**
    * Returns the agent's free resources that are visible to the client. If none can be offered, sets the client's skip
    * bit and returns undefined.
    */
-  #visibleOrSettled(agent: AgentState, client: Client): Resources | undefined {
-    this.#looked++;
+  #visibleOrSkip(agent: AgentState, client: AllocatorClient): Resources | undefined {
+    this.#cost++;
     const traits = agent.traits(this.context.minimum);
     let visible: Resources | undefined;
-    if (pairObstacle(agent, client) === undefined) {
+    if (findPairBlocker(agent, client) === undefined) {
       const offeredShared = traits.hasShared ? this.#offeredShared.get(agent.slot) : undefined;
       visible = visibleTo(agent, client, traits, offeredShared);
-      if (offerObstacle(agent, client, visible, this.#obstacleContext) === undefined) return visible;
+      if (findOfferBlocker(agent, client, visible, this.#offerContext) === undefined) return visible;
     }
     // Shared volumes can be offered again in the next run, so this result cannot be cached.
     if (!traits.hasShared) agent.settle(client);
     return undefined;
   }
 
-  #commit(agent: AgentState, client: Client, offer: Resources, hold: boolean): void {
+  #commit(agent: AgentState, client: AllocatorClient, offer: Resources, hold: boolean): void {
     const { ledger, minimum } = this.context;
     if (agent.traits(minimum).hasShared) this.#noteShared(agent, offer);
     ledger.charge(agent, client, offer);

@@ -10,23 +10,23 @@ import type { Timers } from '../../base/timers.js';
 export const OFFER_COALESCING_MS = 2;
 
 /** The agents that a scheduled run covers. Undefined `agentIds` means all. */
-export interface AllocationRun {
+export interface ScheduledAllocation {
   readonly agentIds: ReadonlySet<string> | undefined;
 }
 
-type Wanted = Set<string> | 'all' | undefined;
+type RequestedAgents = Set<string> | 'all' | undefined;
 
 export class AllocationSchedule {
   readonly #timers: Timers<() => void>;
   readonly #intervalMs: number;
   /** Agents with an urgent request that is waiting for the coalescing interval. */
-  #urgent: Wanted;
+  #urgent: RequestedAgents;
   #urgentTimerArmed = false;
   #lastUrgentMs = Number.NEGATIVE_INFINITY;
   /** Agents whose run is due once the current run finishes. */
-  #due: Wanted;
+  #due: RequestedAgents;
   #dueMs: number | undefined;
-  #current: AllocationRun | undefined;
+  #current: ScheduledAllocation | undefined;
   #currentDueMs: number | undefined;
   readonly #armedTicks = new Set<number>();
 
@@ -77,7 +77,7 @@ export class AllocationSchedule {
   }
 
   /** Returns the run in progress, or starts one that is due. Undefined if there is neither. */
-  currentRun(): AllocationRun | undefined {
+  currentRun(): ScheduledAllocation | undefined {
     if (this.#current === undefined && this.#due !== undefined) {
       this.#current = { agentIds: this.#due === 'all' ? undefined : this.#due };
       this.#due = undefined;
@@ -102,7 +102,7 @@ export class AllocationSchedule {
   }
 }
 
-function merged(wanted: Wanted, agentId: string | 'all'): Wanted {
+function merged(wanted: RequestedAgents, agentId: string | 'all'): RequestedAgents {
   if (wanted === 'all' || agentId === 'all') return 'all';
   return (wanted ?? new Set<string>()).add(agentId);
 }

@@ -7,7 +7,7 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import type * as scheduler from '../../wire/gen/scheduler.js';
 import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
 import { Resources } from '../resources/resources.js';
-import { Holdings } from './holdings.js';
+import { AgentAllocations } from './holdings.js';
 import { frameworkMinAllocatable, isAllocatable, type MinAllocatable } from './min-allocatable.js';
 import { type AgentPredicate, compileConstraints } from './offer-constraints.js';
 import type { RoleNode } from './role-tree.js';
@@ -43,7 +43,7 @@ export function subscribedRoles(info: mesos.FrameworkInfo): ReadonlySet<string> 
 
 const NO_OUTCOMES = new Uint8Array(0);
 
-export class Client {
+export class AllocatorClient {
   /** Whether the client is eligible for offers. */
   active = false;
   /** Number of agents on which the client has offered or allocated resources. */
@@ -101,14 +101,14 @@ export class Client {
     return this.#constraintOutcome[agent.slot] === 1;
   }
 
-  forgetAgent(agentSlot: number): void {
+  invalidateAgent(agentSlot: number): void {
     if (agentSlot < this.#constraintOutcome.length) this.#constraintOutcome[agentSlot] = 0;
   }
 }
 
 function traitsOf(available: Resources, defaultMinimum: MinAllocatable): OfferTraits {
   const meetsDefault = isAllocatable(available, defaultMinimum);
-  if (meetsDefault && available.standardMilli !== undefined) return USUAL_TRAITS;
+  if (meetsDefault && available.standardMilli !== undefined) return COMMON_TRAITS;
   const { entries, hasShared } = available;
   const isPlain = !hasShared && entries.every(({ kind }) => kind.reservations.length === 0 && !kind.revocable);
   return { hasShared, isPlain, meetsDefault };
@@ -124,8 +124,8 @@ export interface OfferTraits {
 
 // Nearly all agents share these objects. A run visits agents in random order, so per-agent objects would cause CPU
 // cache misses.
-const USUAL_TRAITS: OfferTraits = { hasShared: false, isPlain: true, meetsDefault: true };
-const NOBODY_SETTLED = new Uint32Array(0);
+const COMMON_TRAITS: OfferTraits = { hasShared: false, isPlain: true, meetsDefault: true };
+const NO_SKIP_BITS = new Uint32Array(0);
 
 export class AgentState {
   total: Resources = Resources.empty;
@@ -135,7 +135,7 @@ export class AgentState {
    */
   available: Resources = Resources.empty;
   /** Offered or allocated resources by client slot, tagged with their allocation role. */
-  readonly allocations = new Holdings();
+  readonly allocations = new AgentAllocations();
   /** The part of `allocations` that tasks and executors use, tagged with allocation roles. */
   allocated: Resources = Resources.empty;
   /** The role that all of `allocated` belongs to. Undefined if there are several roles or none. */
@@ -150,10 +150,10 @@ export class AgentState {
   /** True if allocations exceed `total`. `available` must then be recomputed on every release. */
   overcommitted = false;
 
-  // Skip bits by client slot. A set bit means that no part of `#settledFor` can be offered to the client until the
+  // Skip bits by client slot. A set bit means that no part of `#skipBitsFor` can be offered to the client until the
   // client or the agent changes.
-  #settled = NOBODY_SETTLED;
-  #settledFor: Resources | undefined;
+  #skipBits = NO_SKIP_BITS;
+  #skipBitsFor: Resources | undefined;
   #traitsFor: Resources | undefined;
   #traits: OfferTraits | undefined;
 
@@ -182,7 +182,7 @@ export class AgentState {
   /** Sets `available` after resources were released, and clears skip bits that may now be stale. */
   grow(available: Resources): void {
     this.available = available;
-    if (this.#settledFor !== available) this.unsettleAll();
+    if (this.#skipBitsFor !== available) this.unsettleAll();
   }
 
   /** Sets `available` after resources were taken. Skip bits stay valid. */
@@ -190,41 +190,41 @@ export class AgentState {
     this.available = available;
   }
 
-  settle(client: Client): void {
-    if (this.#settledFor !== this.available) {
+  settle(client: AllocatorClient): void {
+    if (this.#skipBitsFor !== this.available) {
       this.unsettleAll();
-      this.#settledFor = this.available;
+      this.#skipBitsFor = this.available;
     }
     const word = client.slot >>> 5;
-    if (word >= this.#settled.length) {
+    if (word >= this.#skipBits.length) {
       const grown = new Uint32Array((word + 1) * 2);
-      grown.set(this.#settled);
-      this.#settled = grown;
+      grown.set(this.#skipBits);
+      this.#skipBits = grown;
     }
-    this.#settled[word] = (this.#settled[word] ?? 0) | (1 << (client.slot & 31));
+    this.#skipBits[word] = (this.#skipBits[word] ?? 0) | (1 << (client.slot & 31));
     client.maybeSettled = true;
   }
 
   isSettled(clientSlot: number): boolean {
-    return ((this.#settled[clientSlot >>> 5] ?? 0) & (1 << (clientSlot & 31))) !== 0;
+    return ((this.#skipBits[clientSlot >>> 5] ?? 0) & (1 << (clientSlot & 31))) !== 0;
   }
 
-  unsettle(clientSlot: number): void {
+  clearSkipped(clientSlot: number): void {
     const word = clientSlot >>> 5;
-    if (word < this.#settled.length) this.#settled[word] = (this.#settled[word] ?? 0) & ~(1 << (clientSlot & 31));
+    if (word < this.#skipBits.length) this.#skipBits[word] = (this.#skipBits[word] ?? 0) & ~(1 << (clientSlot & 31));
   }
 
   unsettleAll(): void {
-    if (this.#settledFor === undefined) return;
-    this.#settledFor = undefined;
-    this.#settled.fill(0);
+    if (this.#skipBitsFor === undefined) return;
+    this.#skipBitsFor = undefined;
+    this.#skipBits.fill(0);
   }
 
   /** Whether every client in the bit set `active` has its skip bit set. */
-  isSettledForAll(active: Uint32Array): boolean {
-    if (this.#settledFor === undefined) return false;
+  skipsAll(active: Uint32Array): boolean {
+    if (this.#skipBitsFor === undefined) return false;
     for (let word = 0; word < active.length; word++)
-      if (((active[word] ?? 0) & ~(this.#settled[word] ?? 0)) !== 0) return false;
+      if (((active[word] ?? 0) & ~(this.#skipBits[word] ?? 0)) !== 0) return false;
     return true;
   }
 }

@@ -10,7 +10,7 @@ import type { Rejection } from '../../base/rejection.js';
 import type * as wire from '../../wire/gen/allocator.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type * as scheduler from '../../wire/gen/scheduler.js';
-import type { Answer, ClusterFacts, Explanation, Question } from '../explain/answer.js';
+import type { ExplainResult, ExplainMasterState, IncrementalExplain, ExplainQuery } from '../explain/answer.js';
 import type { Resources } from '../resources/resources.js';
 import type { Decline } from './refuse-filters.js';
 
@@ -175,17 +175,17 @@ export interface Allocator {
   allocate(agentIds: ReadonlySet<string> | undefined, nowMs: number, budget?: number): AllocationResult;
 
   /** Explains why resources are not being offered. `facts` supplies state that only the caller has. Read-only. */
-  explain(question: Question, now: Instant, facts?: ClusterFacts): Answer;
+  explain(question: ExplainQuery, now: Instant, facts?: ExplainMasterState): ExplainResult;
   /**
    * Incremental form of `explain`. Any other method may be called between slices. `facts` is queried live in each
    * slice.
    */
-  explainInSlices(question: Question, now: Instant, facts?: ClusterFacts): Explanation;
+  explainInSlices(question: ExplainQuery, now: Instant, facts?: ExplainMasterState): IncrementalExplain;
 
   /** Returns a copy of the allocator's state for views, metrics and tests. */
   snapshot(): AllocatorSnapshot;
   /** Returns every role that is in use or configured, and its ancestors, parents first. O(roles). */
-  roles(): readonly RoleUse[];
+  roles(): readonly RoleUsage[];
   /** Returns the cluster's total scalar resources by name, in natural units (cores, MB). */
   totals(): ReadonlyMap<string, number>;
   /** Returns the unreserved, non-revocable part of `totals` that no task uses, including offered resources. */
@@ -195,7 +195,7 @@ export interface Allocator {
 }
 
 /** Resource usage of a role and its descendants. Amounts are scalars by name, in natural units (cores, MB). */
-export interface RoleUse {
+export interface RoleUsage {
   readonly name: string;
   readonly weight: number;
   /** Number of frameworks that are subscribed to exactly this role or hold resources under it. */

@@ -4,13 +4,13 @@
  * been returned. Quota headroom is ignored, because the role it is kept for is also waiting. Pure.
  */
 import { Resources } from '../resources/resources.js';
-import type { AgentState, Client } from './allocator-state.js';
-import { isFirmScalar, maySee, pairObstacle } from './eligibility.js';
+import type { AgentState, AllocatorClient } from './allocator-state.js';
+import { isQuotaResource, isResourceVisible, findPairBlocker } from './eligibility.js';
 import type { Ledger } from './ledger.js';
 import { isAllocatable, type MinAllocatable } from './min-allocatable.js';
-import { withinFraction } from './offer-fraction.js';
-import { leastLimits } from './quota-run.js';
-import { ANY_ORDER, shrinkFirm } from './shrink.js';
+import { limitToOfferFraction } from './offer-fraction.js';
+import { tightestLimits } from './quota-run.js';
+import { ANY_ORDER, shrinkQuotaResources } from './shrink.js';
 
 export interface AwaitedContext {
   readonly ledger: Ledger;
@@ -28,7 +28,7 @@ interface HeldOffer {
 }
 
 /** Whether another framework without offers could receive part of `offer`. O(active frameworks without offers). */
-export function isAwaited(context: AwaitedContext, offer: HeldOffer): boolean {
+export function isOfferAwaited(context: AwaitedContext, offer: HeldOffer): boolean {
   const { agent } = offer;
   if (!agent.active || !agent.whitelisted) return false;
   for (const client of context.ledger.waitingClients)
@@ -36,15 +36,15 @@ export function isAwaited(context: AwaitedContext, offer: HeldOffer): boolean {
   return false;
 }
 
-function wouldTake(context: AwaitedContext, client: Client, { agent, resources }: HeldOffer): boolean {
+function wouldTake(context: AwaitedContext, client: AllocatorClient, { agent, resources }: HeldOffer): boolean {
   const { ledger, minimum, maxOfferFraction, nowMs } = context;
-  if (pairObstacle(agent, client) !== undefined) return false;
+  if (findPairBlocker(agent, client) !== undefined) return false;
   const given = resources.unallocated();
-  if (!given.entries.some((entry) => maySee(client, entry))) return false;
-  const visible = agent.available.add(given.nonShared()).filter((entry) => maySee(client, entry));
+  if (!given.entries.some((entry) => isResourceVisible(client, entry))) return false;
+  const visible = agent.available.add(given.nonShared()).filter((entry) => isResourceVisible(client, entry));
   const { filters, names } = ledger;
   const split = { maxOfferFraction, minimum, names, random: ANY_ORDER };
-  const part = withinFraction(split, { agent, client }, visible, Resources.empty);
+  const part = limitToOfferFraction(split, { agent, client }, visible, Resources.empty);
   const offer = withinLimits(context, client, part, resources);
   if (!isAllocatable(offer, client.minAllocatable ?? minimum)) return false;
   // A run checks filters against both the visible and the offered resources. Checking the smaller set suffices, because
@@ -53,14 +53,14 @@ function wouldTake(context: AwaitedContext, client: Client, { agent, resources }
 }
 
 /** Shrinks `visible` to the quota limits of the role and its ancestors, as if `given` had been released. */
-function withinLimits({ ledger }: AwaitedContext, client: Client, visible: Resources, given: Resources): Resources {
+function withinLimits({ ledger }: AwaitedContext, client: AllocatorClient, visible: Resources, given: Resources): Resources {
   const { names, tree } = ledger;
   const role = given.allocationRole;
   const holder = role === undefined ? undefined : tree.find(role);
-  const firm = given.filter(isFirmScalar);
-  const left = leastLimits(client.role, names.size, (at, index, milli) => {
-    const returned = holder?.isWithin(at) === true ? firm.quantityMilli(names.names[index] ?? '') : 0;
+  const quotaResources = given.filter(isQuotaResource);
+  const left = tightestLimits(client.role, names.size, (at, index, milli) => {
+    const returned = holder?.isWithin(at) === true ? quotaResources.quantityMilli(names.names[index] ?? '') : 0;
     return Math.max(0, milli - at.consumed(index) + returned);
   });
-  return shrinkFirm(visible, left, names);
+  return shrinkQuotaResources(visible, left, names);
 }

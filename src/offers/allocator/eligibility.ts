@@ -6,15 +6,15 @@
 import type { ResourceKind } from '../resources/resource-kind.js';
 import type { ResourceEntry, Resources } from '../resources/resources.js';
 import { isAllocatableToRole } from '../resources/roles.js';
-import { type AgentState, type Client, DEMANDS_GPU, DEMANDS_REGION, type OfferTraits } from './allocator-state.js';
+import { type AgentState, type AllocatorClient, DEMANDS_GPU, DEMANDS_REGION, type OfferTraits } from './allocator-state.js';
 import { isAllocatable, type MinAllocatable } from './min-allocatable.js';
 import type { RefuseFilters } from './refuse-filters.js';
 
 /** Why an agent's resources cannot be offered to a client. */
-export type Obstacle = 'capability' | 'region' | 'constraints' | 'too-small' | 'filtered';
+export type OfferBlocker = 'capability' | 'region' | 'constraints' | 'too-small' | 'filtered';
 
 /** Returns the first incompatibility between the agent and the client that does not depend on free resources. */
-export function pairObstacle(agent: AgentState, client: Client): 'capability' | 'region' | 'constraints' | undefined {
+export function findPairBlocker(agent: AgentState, client: AllocatorClient): 'capability' | 'region' | 'constraints' | undefined {
   const missing = agent.demands & ~client.can;
   if ((client.needs & ~agent.can) !== 0 || (missing & DEMANDS_GPU) !== 0) return 'capability';
   if ((missing & DEMANDS_REGION) !== 0) return 'region';
@@ -24,22 +24,22 @@ export function pairObstacle(agent: AgentState, client: Client): 'capability' | 
 /** The part of what is available that the client may see. `offeredShared`: volumes already offered in this run. */
 export function visibleTo(
   agent: AgentState,
-  client: Client,
+  client: AllocatorClient,
   traits: OfferTraits,
   offeredShared: Resources | undefined,
 ): Resources {
   if (traits.isPlain) return agent.available;
-  return agent.available.filter((entry) => maySee(client, entry) && !holdsVolume(offeredShared, entry));
+  return agent.available.filter((entry) => isResourceVisible(client, entry) && !holdsVolume(offeredShared, entry));
 }
 
 /** Whether the client could be offered such a resource, were it free. */
-export function maySee(client: Client, { kind }: ResourceEntry): boolean {
-  return isAllocatableToRole(kind.reservationRole, client.role.path) && withheldFor(client, kind) === undefined;
+export function isResourceVisible(client: AllocatorClient, { kind }: ResourceEntry): boolean {
+  return isAllocatableToRole(kind.reservationRole, client.role.path) && missingCapabilityForKind(client, kind) === undefined;
 }
 
 /** Returns the capability that the client is missing to be offered this kind of resource, if any. */
-export function withheldFor(
-  client: Client,
+export function missingCapabilityForKind(
+  client: AllocatorClient,
   kind: ResourceKind,
 ): 'REVOCABLE_RESOURCES' | 'RESERVATION_REFINEMENT' | 'SHARED_RESOURCES' | undefined {
   if (kind.revocable && !client.takesRevocable) return 'REVOCABLE_RESOURCES';
@@ -52,7 +52,7 @@ function holdsVolume(resources: Resources | undefined, volume: ResourceEntry): b
 }
 
 /** Whether the entry is subject to quota: an unreserved, non-revocable scalar. */
-export function isFirmScalar({ kind }: ResourceEntry): boolean {
+export function isQuotaResource({ kind }: ResourceEntry): boolean {
   return kind.type === 'SCALAR' && kind.reservations.length === 0 && !kind.revocable;
 }
 
@@ -63,9 +63,9 @@ export interface OfferContext {
 }
 
 /** Returns why the untagged resources `offer` cannot be offered, or undefined if they can. */
-export function offerObstacle(
+export function findOfferBlocker(
   agent: AgentState,
-  client: Client,
+  client: AllocatorClient,
   offer: Resources,
   context: OfferContext,
 ): 'too-small' | 'filtered' | undefined {

@@ -11,7 +11,7 @@ import { type Random, seededRandom } from '../../base/random.js';
 import { type Rejection, reject } from '../../base/rejection.js';
 import type * as wire from '../../wire/gen/allocator.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { type Answer, type ClusterFacts, type Explanation, NO_FACTS, type Question } from '../explain/answer.js';
+import { type ExplainResult, type ExplainMasterState, type IncrementalExplain, NO_MASTER_STATE, type ExplainQuery } from '../explain/answer.js';
 import type { ExplainContext } from '../explain/context.js';
 import { explain, explainInSlices } from '../explain/explain.js';
 import { sameAttributes } from '../resources/attributes.js';
@@ -26,7 +26,7 @@ import type {
   AllocatorOptions,
   AllocatorSnapshot,
   InverseOfferStatuses,
-  RoleUse,
+  RoleUsage,
 } from './allocator.js';
 import {
   type AgentState,
@@ -37,7 +37,7 @@ import {
   NEEDS_MULTI_ROLE,
   subscribedRoles,
 } from './allocator-state.js';
-import { isAwaited } from './awaited.js';
+import { isOfferAwaited } from './awaited.js';
 import { InverseOffers } from './inverse-offers.js';
 import { Ledger } from './ledger.js';
 import { type MinAllocatable, minAllocatableOf } from './min-allocatable.js';
@@ -52,7 +52,7 @@ export function createAllocator(options: AllocatorOptions): Allocator {
 }
 
 /** Approximate cost of removing an expired filter from its heap, list and bucket, in agent-client pairs. */
-const LOOKS_PER_EXPIRY = 8;
+const FILTER_EXPIRY_COST = 8;
 
 const NOTHING: AllocationResult = { offers: [], inverseOffers: [], more: false };
 
@@ -98,7 +98,7 @@ export class HierarchicalAllocator implements Allocator {
     };
     this.#ledger.frameworks.set(state.id, state);
     for (const role of state.roles) this.#admitRole(state, role);
-    for (const [agentId, resources] of used) this.#bookUnlessKnown(state.id, agentId, resources);
+    for (const [agentId, resources] of used) this.#chargeUnlessKnown(state.id, agentId, resources);
   }
 
   removeFramework(frameworkId: string): void {
@@ -111,7 +111,7 @@ export class HierarchicalAllocator implements Allocator {
     for (const client of clients) {
       this.#ledger.settleActivity(client);
       this.#ledger.filters.removeClient(client.slot);
-      this.#ledger.maybeForgetClient(client);
+      this.#ledger.removeClientIfUnused(client);
     }
   }
 
@@ -123,7 +123,7 @@ export class HierarchicalAllocator implements Allocator {
     for (const client of this.#ledger.clientsOf(framework)) {
       this.#ledger.settleActivity(client);
       this.#ledger.filters.removeClient(client.slot);
-      this.#ledger.unsettleClient(client);
+      this.#ledger.clearSkipBits(client);
     }
   }
 
@@ -154,7 +154,7 @@ export class HierarchicalAllocator implements Allocator {
       if (state.roles.has(client.role.path)) continue;
       this.#ledger.settleActivity(client);
       this.#ledger.filters.removeClient(client.slot);
-      this.#ledger.maybeForgetClient(client);
+      this.#ledger.removeClientIfUnused(client);
     }
   }
 
@@ -173,7 +173,7 @@ export class HierarchicalAllocator implements Allocator {
     for (const client of this.#ledger.clientsOf(framework)) {
       if (!revived.has(client.role.path)) continue;
       this.#ledger.filters.removeClient(client.slot);
-      this.#ledger.unsettleClient(client);
+      this.#ledger.clearSkipBits(client);
       this.#ledger.settleActivity(client);
     }
   }
@@ -196,7 +196,7 @@ export class HierarchicalAllocator implements Allocator {
   ): boolean {
     const { maxOfferFraction } = this.options;
     const context = { ledger: this.#ledger, minimum: this.#minimum, maxOfferFraction, nowMs };
-    return isAwaited(context, { ...offer, agent: this.#getAgent(offer.agentId) });
+    return isOfferAwaited(context, { ...offer, agent: this.#getAgent(offer.agentId) });
   }
 
   // Agents.
@@ -204,8 +204,8 @@ export class HierarchicalAllocator implements Allocator {
   addAgent(agent: AllocatorAgent): void {
     if (agent.used.size > 0 || !agent.total.reserved().isEmpty) this.#dropHeld({});
     const state = this.#ledger.addAgent(agent.id, agent.info, agent.total);
-    this.#describeAgent(state, agent.info, agent.capabilities);
-    for (const [frameworkId, resources] of agent.used) this.#bookUsed(state, frameworkId, resources);
+    this.#applyAgentInfo(state, agent.info, agent.capabilities);
+    for (const [frameworkId, resources] of agent.used) this.#chargeUsed(state, frameworkId, resources);
   }
 
   removeAgent(agentId: string): void {
@@ -232,19 +232,19 @@ export class HierarchicalAllocator implements Allocator {
     if (change.info !== undefined && !sameAttributes(agent.info.attributes ?? [], change.info.attributes ?? []))
       ledger.filters.removeAgent(agent.slot, ledger.clients.length);
     if (change.total !== undefined) ledger.changeTotal(agent, change.total);
-    this.#describeAgent(agent, change.info ?? agent.info, change.capabilities);
+    this.#applyAgentInfo(agent, change.info ?? agent.info, change.capabilities);
     ledger.forgetConstraintOutcomes(agent);
     agent.unsettleAll();
   }
 
   activateAgent(agentId: string): void {
-    this.#ledger.setUse(this.#getAgent(agentId), { active: true });
+    this.#ledger.setAgentFlags(this.#getAgent(agentId), { active: true });
   }
 
   deactivateAgent(agentId: string): void {
     const agent = this.#getAgent(agentId);
     this.#dropHeld({ agentSlot: agent.slot });
-    this.#ledger.setUse(agent, { active: false });
+    this.#ledger.setAgentFlags(agent, { active: false });
   }
 
   updateUnavailability(agentId: string, unavailability: mesos.Unavailability | undefined): void {
@@ -267,7 +267,7 @@ export class HierarchicalAllocator implements Allocator {
     this.#dropHeld({});
     this.#whitelist = hostnames;
     for (const agent of this.#ledger.agentOfId.values())
-      this.#ledger.setUse(agent, { whitelisted: this.#isWhitelisted(agent.info) });
+      this.#ledger.setAgentFlags(agent, { whitelisted: this.#isWhitelisted(agent.info) });
   }
 
   // Accounting.
@@ -279,7 +279,7 @@ export class HierarchicalAllocator implements Allocator {
 
   addAllocated(frameworkId: string, agentId: string, resources: Resources): void {
     this.#dropHeld({});
-    this.#bookUsed(this.#getAgent(agentId), frameworkId, resources);
+    this.#chargeUsed(this.#getAgent(agentId), frameworkId, resources);
   }
 
   updateAllocation(frameworkId: string, agentId: string, from: Resources, to: Resources): void {
@@ -290,7 +290,7 @@ export class HierarchicalAllocator implements Allocator {
       this.#ledger.convert(agent, client, part, present(toOfRole.get(role), 'an operation keeps the allocation role'));
     }
     // On an overcommitted agent the conversion can add resources to the total, possibly GPUs.
-    this.#describeDemands(agent);
+    this.#updateDemands(agent);
   }
 
   updateAvailable(agentId: string, from: Resources, to: Resources): Rejection | undefined {
@@ -387,15 +387,15 @@ export class HierarchicalAllocator implements Allocator {
     return { offers, inverseOffers, more: false };
   }
 
-  explain(question: Question, now: Instant, facts: ClusterFacts = NO_FACTS): Answer {
+  explain(question: ExplainQuery, now: Instant, facts: ExplainMasterState = NO_MASTER_STATE): ExplainResult {
     return explain(this.#explainContext(now, facts), question);
   }
 
-  explainInSlices(question: Question, now: Instant, facts: ClusterFacts = NO_FACTS): Explanation {
+  explainInSlices(question: ExplainQuery, now: Instant, facts: ExplainMasterState = NO_MASTER_STATE): IncrementalExplain {
     return explainInSlices((at) => this.#explainContext(at, facts), question, now);
   }
 
-  #explainContext(now: Instant, facts: ClusterFacts): ExplainContext {
+  #explainContext(now: Instant, facts: ExplainMasterState): ExplainContext {
     const { options } = this;
     return {
       ledger: this.#ledger,
@@ -415,7 +415,7 @@ export class HierarchicalAllocator implements Allocator {
     return takeSnapshot(this.#ledger, this.#runs);
   }
 
-  roles(): readonly RoleUse[] {
+  roles(): readonly RoleUsage[] {
     return describeRoles(this.#ledger);
   }
 
@@ -478,30 +478,30 @@ export class HierarchicalAllocator implements Allocator {
     const { agents, filters } = this.#ledger;
     return filters.expire(
       nowMs,
-      (client, agent) => agents[agent]?.unsettle(client),
-      Math.ceil(limit / LOOKS_PER_EXPIRY),
+      (client, agent) => agents[agent]?.clearSkipped(client),
+      Math.ceil(limit / FILTER_EXPIRY_COST),
     );
   }
 
   #admitRole(framework: FrameworkState, role: string) {
     const client = this.#ledger.getOrCreateClient(framework.id, role);
-    this.#ledger.describeClient(client, framework);
+    this.#ledger.updateClient(client, framework);
     this.#ledger.settleActivity(client);
     return client;
   }
 
   /** Charges the `used` resources of `addFramework`, unless `addAgent` has already reported them. */
-  #bookUnlessKnown(frameworkId: string, agentId: string, resources: Resources): void {
+  #chargeUnlessKnown(frameworkId: string, agentId: string, resources: Resources): void {
     const agent = this.#ledger.agentOfId.get(agentId);
     if (agent === undefined) return;
     for (const [role, part] of resources.byAllocationRole()) {
       const client = this.#ledger.getOrCreateClient(frameworkId, role);
-      if (!agent.allocations.has(client.slot)) this.#bookUsed(agent, frameworkId, part);
-      this.#ledger.maybeForgetClient(client);
+      if (!agent.allocations.has(client.slot)) this.#chargeUsed(agent, frameworkId, part);
+      this.#ledger.removeClientIfUnused(client);
     }
   }
 
-  #bookUsed(agent: AgentState, frameworkId: string, resources: Resources): void {
+  #chargeUsed(agent: AgentState, frameworkId: string, resources: Resources): void {
     this.#isQuotaOfRunStale = true;
     for (const [role, part] of resources.byAllocationRole())
       this.#ledger.chargeKnown(agent, this.#ledger.getOrCreateClient(frameworkId, role), part.unallocated());
@@ -512,21 +512,21 @@ export class HierarchicalAllocator implements Allocator {
     return this.#whitelist === null || this.#whitelist.has(hostname.toLowerCase());
   }
 
-  #describeAgent(
+  #applyAgentInfo(
     agent: AgentState,
     info: mesos.AgentInfo,
     capabilities: ReadonlySet<mesos.AgentInfo_Capability_Type> | undefined,
   ): void {
     agent.info = info;
-    this.#ledger.setUse(agent, { whitelisted: this.#isWhitelisted(info) });
+    this.#ledger.setAgentFlags(agent, { whitelisted: this.#isWhitelisted(info) });
     if (capabilities !== undefined)
       agent.can =
         (capabilities.has('MULTI_ROLE') ? NEEDS_MULTI_ROLE : 0) |
         (capabilities.has('HIERARCHICAL_ROLE') ? NEEDS_HIERARCHICAL_ROLE : 0);
-    this.#describeDemands(agent);
+    this.#updateDemands(agent);
   }
 
-  #describeDemands(agent: AgentState): void {
+  #updateDemands(agent: AgentState): void {
     const hasGpus = this.options.filterGpuResources && agent.total.scalarMilli('gpus') > 0;
     agent.demands = (hasGpus ? DEMANDS_GPU : 0) | (this.#isRemote(agent.info) ? DEMANDS_REGION : 0);
   }

@@ -70,8 +70,8 @@ export class InverseOffers {
     for (const [agentId, maintenance] of this.#ofAgent) {
       const agent = ledger.agentOfId.get(agentId);
       if (agent?.active !== true || agentIds?.has(agentId) === false) continue;
-      for (const framework of holdersOn(ledger, agent)) {
-        if (!mayBeAsked(framework, maintenance, nowMs)) continue;
+      for (const framework of frameworksOn(ledger, agent)) {
+        if (!isEligible(framework, maintenance, nowMs)) continue;
         maintenance.outstanding.add(framework.id);
         decisions.push({ frameworkId: framework.id, agentId, unavailability: maintenance.unavailability });
       }
@@ -81,7 +81,7 @@ export class InverseOffers {
 }
 
 /** Frameworks with something offered or allocated on the agent. */
-function holdersOn(ledger: Ledger, agent: AgentState): ReadonlySet<FrameworkState> {
+function frameworksOn(ledger: Ledger, agent: AgentState): ReadonlySet<FrameworkState> {
   const holders = new Set<FrameworkState>();
   for (const [clientSlot] of agent.allocations.entries()) {
     const framework = ledger.frameworks.get(ledger.clients[clientSlot]?.frameworkId ?? '');
@@ -90,7 +90,7 @@ function holdersOn(ledger: Ledger, agent: AgentState): ReadonlySet<FrameworkStat
   return holders;
 }
 
-function mayBeAsked(
+function isEligible(
   { id, active, backPressure }: FrameworkState,
   { outstanding, filters }: Maintenance,
   nowMs: number,

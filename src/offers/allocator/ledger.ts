@@ -10,9 +10,9 @@ import { AssertionError, assert, present } from '../../base/assert.js';
 import type { Random } from '../../base/random.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { Resources } from '../resources/resources.js';
-import { AgentState, Client, type FrameworkState } from './allocator-state.js';
+import { AgentState, AllocatorClient, type FrameworkState } from './allocator-state.js';
 import type { MinAllocatable } from './min-allocatable.js';
-import { type Amounts, ClusterTotals, Measure, Quantities, ScalarNames, StandardRows } from './quantities.js';
+import { type Amounts, ClusterTotals, AmountsBuffer, Quantities, ScalarNames, StandardScalarTable } from './quantities.js';
 import { RefuseFilters } from './refuse-filters.js';
 import { type RoleNode, RoleTree } from './role-tree.js';
 import { type OrderKeys, orderKeys, ShareTable } from './share-table.js';
@@ -39,30 +39,30 @@ export class Ledger {
   readonly agents: (AgentState | undefined)[] = [];
   readonly agentOfId = new Map<string, AgentState>();
   /** Clients indexed by slot. */
-  readonly clients: (Client | undefined)[] = [];
+  readonly clients: (AllocatorClient | undefined)[] = [];
   /** Slots of the active, whitelisted agents that have free resources. */
   readonly freeAgents = new SlotSet();
   /** Bit set of the active clients whose framework is below its offer limit. */
   openClients = new Uint32Array(2);
   /** Active clients whose framework has no outstanding offer under any role. */
-  readonly waitingClients = new Set<Client>();
+  readonly waitingClients = new Set<AllocatorClient>();
   /** How many offers a framework may have outstanding. */
   readonly maxOffers: number;
 
   readonly #shares: ShareTable;
-  readonly #measure: Measure;
-  readonly #change: Measure;
+  readonly #measure: AmountsBuffer;
+  readonly #change: AmountsBuffer;
   /** Each agent's total and single-role usage by slot, for subtracting quickly when the agent is removed. */
-  readonly #totalRows = new StandardRows();
-  readonly #usedRows = new StandardRows();
+  readonly #totalRows = new StandardScalarTable();
+  readonly #usedRows = new StandardScalarTable();
   readonly #freeAgentSlots: number[] = [];
-  readonly #constrained = new Set<Client>();
+  readonly #constrained = new Set<AllocatorClient>();
 
   constructor(options: LedgerOptions) {
     this.maxOffers = options.maxOffersPerFramework ?? Number.POSITIVE_INFINITY;
     this.names = new ScalarNames(options.excludedResourceNames);
-    this.#measure = new Measure(this.names);
-    this.#change = new Measure(this.names);
+    this.#measure = new AmountsBuffer(this.names);
+    this.#change = new AmountsBuffer(this.names);
     this.#shares = new ShareTable(this.totals, this.names);
     this.tree = new RoleTree(
       new ShareTable(this.totals, this.names),
@@ -73,28 +73,28 @@ export class Ledger {
 
   // Clients.
 
-  findClient(frameworkId: string, role: string): Client | undefined {
+  findClient(frameworkId: string, role: string): AllocatorClient | undefined {
     return this.tree.find(role)?.clients.get(frameworkId);
   }
 
   /** Tracks the framework under `role`, whether or not it is known or subscribed. */
-  getOrCreateClient(frameworkId: string, role: string): Client {
+  getOrCreateClient(frameworkId: string, role: string): AllocatorClient {
     const node = this.tree.getOrCreate(role);
     const known = node.clients.get(frameworkId);
     if (known !== undefined) return known;
-    const client = new Client(this.#shares.add(frameworkId, 1), frameworkId, node);
+    const client = new AllocatorClient(this.#shares.add(frameworkId, 1), frameworkId, node);
     this.clients[client.slot] = client;
     this.tree.addClient(client);
     return client;
   }
 
   /** Returns the keys that sort the client among the frameworks of its role. */
-  orderKeysOf(client: Client): OrderKeys {
+  orderKeysOf(client: AllocatorClient): OrderKeys {
     return orderKeys(this.#shares, client.slot);
   }
 
   /** Clients of the roles the framework is subscribed to. */
-  *clientsOf(framework: FrameworkState): Iterable<Client> {
+  *clientsOf(framework: FrameworkState): Iterable<AllocatorClient> {
     for (const role of framework.roles) {
       const client = this.findClient(framework.id, role);
       if (client !== undefined) yield client;
@@ -102,20 +102,20 @@ export class Ledger {
   }
 
   /** Refreshes the client from its framework's capabilities, minimum offer size and constraints. */
-  describeClient(client: Client, framework: FrameworkState): void {
+  updateClient(client: AllocatorClient, framework: FrameworkState): void {
     const hadOwnMinimum = client.minAllocatable !== undefined;
     client.describe(framework);
     this.#countOwnMinimum(client, hadOwnMinimum, client.minAllocatable !== undefined);
     if (client.isConstrained) this.#constrained.add(client);
     else this.#constrained.delete(client);
-    this.unsettleClient(client);
+    this.clearSkipBits(client);
   }
 
   /**
    * Activates the client if its framework is active, not under back-pressure and wants offers for the role. Otherwise
    * deactivates it.
    */
-  settleActivity(client: Client): void {
+  settleActivity(client: AllocatorClient): void {
     const framework = this.frameworks.get(client.frameworkId);
     const role = client.role.path;
     const active =
@@ -125,7 +125,7 @@ export class Ledger {
       !framework.suppressedRoles.has(role);
     if (active === client.active) return;
     client.active = active;
-    this.#settleOpenness(client, framework?.offers ?? 0);
+    this.#updateOpenState(client, framework?.offers ?? 0);
     if (active) client.role.clientOrder.insert(client.slot);
     else client.role.clientOrder.remove(client.slot);
     this.tree.changeActive(client.role, active ? 1 : -1);
@@ -143,7 +143,7 @@ export class Ledger {
     assert(framework.offers >= 0, 'no more offers end than were made');
     const isCrossed = before >= this.maxOffers !== framework.offers >= this.maxOffers;
     if (isCrossed || before === 0 || framework.offers === 0)
-      for (const client of this.clientsOf(framework)) this.#settleOpenness(client, framework.offers);
+      for (const client of this.clientsOf(framework)) this.#updateOpenState(client, framework.offers);
     return isCrossed;
   }
 
@@ -153,12 +153,12 @@ export class Ledger {
   }
 
   /** Deletes the client if it holds no resources and its framework is not subscribed to the role. */
-  maybeForgetClient(client: Client): void {
+  removeClientIfUnused(client: AllocatorClient): void {
     if (client.heldAgents > 0) return;
     if (this.frameworks.get(client.frameworkId)?.roles.has(client.role.path) === true) return;
     this.settleActivity(client);
     this.filters.removeClient(client.slot);
-    this.unsettleClient(client);
+    this.clearSkipBits(client);
     this.clients[client.slot] = undefined;
     this.#constrained.delete(client);
     this.#countOwnMinimum(client, client.minAllocatable !== undefined, false);
@@ -166,15 +166,15 @@ export class Ledger {
     this.tree.removeClient(client);
   }
 
-  #countOwnMinimum({ role }: Client, before: boolean, now: boolean): void {
+  #countOwnMinimum({ role }: AllocatorClient, before: boolean, now: boolean): void {
     if (before !== now) this.tree.quota.onOwnMinimum(role, now ? 1 : -1);
   }
 
   /** Clears the client's skip bit on all agents. */
-  unsettleClient(client: Client): void {
+  clearSkipBits(client: AllocatorClient): void {
     if (!client.maybeSettled) return;
     client.maybeSettled = false;
-    for (const agent of this.agents) agent?.unsettle(client.slot);
+    for (const agent of this.agents) agent?.clearSkipped(client.slot);
   }
 
   // Agents.
@@ -198,9 +198,9 @@ export class Ledger {
       client.heldAgents--;
       const held = allocations.pop(this.#measure);
       // Keep the role tags: they do not affect the sums, and stripping them would dominate the cost.
-      if (held === undefined) this.#bookPlain(client, this.#measure, -1, false);
-      else this.#book(agent, client, held, -1, false);
-      this.maybeForgetClient(client);
+      if (held === undefined) this.#applyUnsharedCharge(client, this.#measure, -1, false);
+      else this.#applyCharge(agent, client, held, -1, false);
+      this.removeClientIfUnused(client);
     }
     if (this.#totalRows.take(agent.slot, this.#measure)) this.totals.change(this.#measure, -1);
     else this.#countTotal(agent.total, -1);
@@ -214,11 +214,11 @@ export class Ledger {
 
   /** Invalidates the cached offer constraint results for an agent that was replaced or changed. */
   forgetConstraintOutcomes(agent: AgentState): void {
-    for (const client of this.#constrained) client.forgetAgent(agent.slot);
+    for (const client of this.#constrained) client.invalidateAgent(agent.slot);
   }
 
   /** Sets the agent's flags. Its resources are offered only while it is both active and whitelisted. */
-  setUse(agent: AgentState, use: { readonly active?: boolean; readonly whitelisted?: boolean }): void {
+  setAgentFlags(agent: AgentState, use: { readonly active?: boolean; readonly whitelisted?: boolean }): void {
     agent.active = use.active ?? agent.active;
     agent.whitelisted = use.whitelisted ?? agent.whitelisted;
     this.#noteFree(agent);
@@ -228,17 +228,17 @@ export class Ledger {
     this.#countTotal(agent.total, -1);
     this.#setTotal(agent, total);
     this.#countTotal(total, 1);
-    this.#rework(agent);
+    this.#recomputeAvailable(agent);
   }
 
   // Charges.
 
   /** Charges free, untagged resources of the agent to the client. */
-  charge(agent: AgentState, client: Client, resources: Resources): void {
+  charge(agent: AgentState, client: AllocatorClient, resources: Resources): void {
     if (resources.isEmpty) return;
     const held = agent.allocations.get(client.slot);
     if (held === undefined) client.heldAgents++;
-    this.#book(agent, client, resources, 1, true);
+    this.#applyCharge(agent, client, resources, 1, true);
     const tagged = resources.allocatedTo(client.role.path);
     agent.allocations.set(client.slot, held === undefined ? tagged : held.add(tagged));
     agent.shrink(agent.available.subtract(resources.nonShared()));
@@ -246,18 +246,18 @@ export class Ledger {
   }
 
   /** Like `charge`, but for resources that are already in use, even if they exceed the agent's total. */
-  chargeKnown(agent: AgentState, client: Client, resources: Resources): void {
+  chargeKnown(agent: AgentState, client: AllocatorClient, resources: Resources): void {
     const isFree = agent.available.contains(resources);
     this.charge(agent, client, resources);
     // Recompute only when needed. It scans all clients, which is too slow to repeat for each framework of a
     // re-registering agent.
-    if (!isFree) this.#rework(agent);
+    if (!isFree) this.#recomputeAvailable(agent);
   }
 
   /** Releases the client's role-tagged resources on the agent. `allocated` is true if tasks were using them. */
-  release(agent: AgentState, client: Client, tagged: Resources, allocated: boolean): void {
+  release(agent: AgentState, client: AllocatorClient, tagged: Resources, allocated: boolean): void {
     const held = agent.allocations.get(client.slot) ?? Resources.empty;
-    if (!held.contains(tagged)) failHolding(agent, client, held, tagged);
+    if (!held.contains(tagged)) throwNotHeld(agent, client, held, tagged);
     const rest = held.subtract(tagged);
     if (allocated) this.#noLongerUsed(agent, tagged);
     if (rest.isEmpty) {
@@ -267,15 +267,15 @@ export class Ledger {
       agent.allocations.set(client.slot, rest);
     }
     const plain = tagged.unallocated();
-    this.#book(agent, client, plain, -1, false);
+    this.#applyCharge(agent, client, plain, -1, false);
     if (agent.overcommitted) {
-      this.#rework(agent);
+      this.#recomputeAvailable(agent);
     } else {
       // Drop the task's mount settings, so that the next task sees a volume with its original path and mode.
-      agent.grow(agent.available.add(plain.nonShared().describedAs(agent.total)));
+      agent.grow(agent.available.add(plain.nonShared().withDiskInfoFrom(agent.total)));
       this.#noteFree(agent);
     }
-    this.maybeForgetClient(client);
+    this.removeClientIfUnused(client);
   }
 
   /** Marks charged, role-tagged resources as used by tasks. */
@@ -289,15 +289,15 @@ export class Ledger {
    * Replaces `from` with `to` (both role-tagged) in the client's resources and the agent's total. This neither counts
    * as an allocation nor frees resources.
    */
-  convert(agent: AgentState, client: Client, from: Resources, to: Resources): void {
+  convert(agent: AgentState, client: AllocatorClient, from: Resources, to: Resources): void {
     const held = agent.allocations.get(client.slot) ?? Resources.empty;
-    if (!held.contains(from)) failHolding(agent, client, held, from);
+    if (!held.contains(from)) throwNotHeld(agent, client, held, from);
     const rest = held.subtract(from);
     const plainFrom = from.unallocated();
-    const plainTo = to.unallocated().describedAs(agent.total);
+    const plainTo = to.unallocated().withDiskInfoFrom(agent.total);
     agent.allocations.set(client.slot, rest);
-    this.#book(agent, client, plainFrom, -1, false);
-    this.#book(agent, client, plainTo, 1, false);
+    this.#applyCharge(agent, client, plainFrom, -1, false);
+    this.#applyCharge(agent, client, plainTo, 1, false);
     agent.allocations.set(client.slot, rest.add(to));
     const total = agent.total.subtract(plainFrom).add(plainTo);
     if (agent.overcommitted) {
@@ -308,7 +308,7 @@ export class Ledger {
     this.#setTotal(agent, total);
     this.#countConversion(plainFrom, plainTo);
     // Free resources change only if a shared volume was created or destroyed, since it stays available while held.
-    if (plainFrom.hasShared || plainTo.hasShared) this.#rework(agent);
+    if (plainFrom.hasShared || plainTo.hasShared) this.#recomputeAvailable(agent);
   }
 
   /** Returns all offered and allocated resources on the agent, tagged with their roles. */
@@ -316,7 +316,7 @@ export class Ledger {
     return Resources.sum(agent.allocations.values());
   }
 
-  #clientAt(slot: number): Client {
+  #clientAt(slot: number): AllocatorClient {
     return present(this.clients[slot], 'a client lives as long as it holds something');
   }
 
@@ -378,15 +378,15 @@ export class Ledger {
    * Applies a charge or release to all sums. A shared volume counts once per client, once per role and once per role
    * subtree.
    */
-  #book(agent: AgentState, client: Client, resources: Resources, sign: 1 | -1, counts: boolean): void {
+  #applyCharge(agent: AgentState, client: AllocatorClient, resources: Resources, sign: 1 | -1, counts: boolean): void {
     const { hasShared } = resources;
     const ofClient = hasShared ? this.#uncounted(agent, resources, (sharer) => sharer === client) : resources;
     const amounts = this.#measure.take(ofClient);
     if (!hasShared) {
-      this.#bookPlain(client, amounts, sign, counts);
+      this.#applyUnsharedCharge(client, amounts, sign, counts);
       return;
     }
-    this.#bookClient(client, amounts, sign, counts);
+    this.#chargeClient(client, amounts, sign, counts);
     const { role } = client;
     this.tree.charge(role, this.#measure.take(resources.nonShared()), sign, counts);
     const volumes = resources.shared();
@@ -398,18 +398,18 @@ export class Ledger {
   }
 
   /** Applies a charge or release that contains no shared volumes. */
-  #bookPlain(client: Client, amounts: Amounts, sign: 1 | -1, counts: boolean): void {
-    this.#bookClient(client, amounts, sign, counts);
+  #applyUnsharedCharge(client: AllocatorClient, amounts: Amounts, sign: 1 | -1, counts: boolean): void {
+    this.#chargeClient(client, amounts, sign, counts);
     this.tree.charge(client.role, amounts, sign, counts);
   }
 
-  #bookClient(client: Client, amounts: Amounts, sign: 1 | -1, counts: boolean): void {
+  #chargeClient(client: AllocatorClient, amounts: Amounts, sign: 1 | -1, counts: boolean): void {
     this.#shares.charge(client.slot, amounts.all, sign, counts);
     if (client.active) client.role.clientOrder.touch(client.slot);
   }
 
   /** Returns `resources` without the shared volumes that a client matching `isSharer` already holds on the agent. */
-  #uncounted(agent: AgentState, resources: Resources, isSharer: (client: Client) => boolean): Resources {
+  #uncounted(agent: AgentState, resources: Resources, isSharer: (client: AllocatorClient) => boolean): Resources {
     const keys = new Set<string>();
     for (const [slot, held] of agent.allocations.entries())
       if (held.hasShared && isSharer(this.#clientAt(slot)))
@@ -447,7 +447,7 @@ export class Ledger {
   }
 
   /** Recomputes `available` from the total and all charges. */
-  #rework(agent: AgentState): void {
+  #recomputeAvailable(agent: AgentState): void {
     const charged = this.chargedOn(agent).unallocated().nonShared();
     agent.overcommitted = !agent.total.contains(charged);
     agent.grow(agent.total.subtract(charged));
@@ -459,7 +459,7 @@ export class Ledger {
   }
 
   /** Updates `openClients` and `waitingClients`, given the framework's number of outstanding `offers`. */
-  #settleOpenness(client: Client, offers: number): void {
+  #updateOpenState(client: AllocatorClient, offers: number): void {
     this.#setOpenBit(client.slot, client.active && offers < this.maxOffers);
     if (client.active && offers === 0) this.waitingClients.add(client);
     else this.waitingClients.delete(client);
@@ -481,6 +481,6 @@ export class Ledger {
  * Throws for resources that the client does not hold. Separate from the check, because building the message is more
  * expensive.
  */
-function failHolding(agent: AgentState, client: Client, held: Resources, gone: Resources): never {
+function throwNotHeld(agent: AgentState, client: AllocatorClient, held: Resources, gone: Resources): never {
   throw new AssertionError(`${client.frameworkId} holds ${held} on ${agent.id}, which does not contain ${gone}`);
 }

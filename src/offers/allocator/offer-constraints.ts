@@ -26,12 +26,12 @@ export function compileConstraints(
 }
 
 export function compileGroups(constraints: scheduler.OfferConstraints_RoleConstraints): AgentPredicate {
-  const groups = (constraints.groups ?? []).map((group) => (group.attribute_constraints ?? []).map(compileOne));
+  const groups = (constraints.groups ?? []).map((group) => (group.attribute_constraints ?? []).map(compileAttributeConstraint));
   return { matches: (agent) => groups.some((tests) => tests.every((test) => test(agent))) };
 }
 
 /** Compiles a single constraint. `explain` uses this to find the one that fails. */
-export function compileOne(constraint: scheduler.AttributeConstraint): Test {
+export function compileAttributeConstraint(constraint: scheduler.AttributeConstraint): Test {
   const select = selectorOf(constraint.selector);
   const { onMissing, onText, onOther } = predicateOf(constraint.predicate);
   return (agent) => {

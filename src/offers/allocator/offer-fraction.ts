@@ -5,10 +5,10 @@
  */
 import type { Random } from '../../base/random.js';
 import type { ResourceEntry, Resources } from '../resources/resources.js';
-import type { AgentState, Client } from './allocator-state.js';
-import { isFirmScalar } from './eligibility.js';
+import type { AgentState, AllocatorClient } from './allocator-state.js';
+import { isQuotaResource } from './eligibility.js';
 import type { MinAllocatable } from './min-allocatable.js';
-import { Measure, type ScalarNames } from './quantities.js';
+import { AmountsBuffer, type ScalarNames } from './quantities.js';
 import { shrinkScalars } from './shrink.js';
 
 export interface FractionContext {
@@ -21,16 +21,16 @@ export interface FractionContext {
 }
 
 /** Returns the part of `visible` that may be added to an offer that already contains `held`. */
-export function withinFraction(
+export function limitToOfferFraction(
   context: FractionContext,
-  { agent, client }: { readonly agent: AgentState; readonly client: Client },
+  { agent, client }: { readonly agent: AgentState; readonly client: AllocatorClient },
   visible: Resources,
   held: Resources,
 ): Resources {
   const { maxOfferFraction, names, random } = context;
   if (maxOfferFraction === undefined) return visible;
   const target = largestParts(context, agent, client, maxOfferFraction);
-  const { firm } = new Measure(names).take(held);
+  const { firm } = new AmountsBuffer(names).take(held);
   for (let i = 0; i < target.length; i++) target[i] = Math.max(0, Math.floor(target[i] ?? 0) - firm.get(i));
   const divisible = visible.filter(isDivisible);
   const kept = shrinkScalars(divisible, target, names, random);
@@ -40,7 +40,7 @@ export function withinFraction(
 function largestParts(
   { minimum, names }: FractionContext,
   agent: AgentState,
-  client: Client,
+  client: AllocatorClient,
   fraction: number,
 ): Float64Array {
   const alternatives = client.minAllocatable ?? minimum;
@@ -56,5 +56,5 @@ function largestParts(
 }
 
 function isDivisible(entry: ResourceEntry): boolean {
-  return isFirmScalar(entry) && !entry.kind.whole;
+  return isQuotaResource(entry) && !entry.kind.whole;
 }

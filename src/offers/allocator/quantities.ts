@@ -118,7 +118,7 @@ export interface Amounts {
 }
 
 /** A reusable buffer for amounts that are consumed immediately. */
-export class Measure implements Amounts {
+export class AmountsBuffer implements Amounts {
   readonly all = new Quantities();
   readonly reserved = new Quantities();
   readonly firm = new Quantities();
@@ -147,7 +147,7 @@ export class Measure implements Amounts {
   }
 
   /** `this -= other`. */
-  subtract(other: Measure): this {
+  subtract(other: AmountsBuffer): this {
     this.all.addAll(other.all, -1);
     this.firm.addAll(other.firm, -1);
     this.reserved.addAll(other.reserved, -1);
@@ -175,7 +175,7 @@ export class Measure implements Amounts {
 }
 
 /** Standard scalar amounts per slot, stored contiguously for cache locality. */
-export class StandardRows {
+export class StandardScalarTable {
   /** A row that starts with NaN has no standard amounts. */
   #values = new Float64Array(64 * STANDARD_SCALARS);
 
@@ -192,7 +192,7 @@ export class StandardRows {
   }
 
   /** Reads a row into `measure`. Returns false if the row is unknown. */
-  take(slot: number, measure: Measure): boolean {
+  take(slot: number, measure: AmountsBuffer): boolean {
     const base = slot * STANDARD_SCALARS;
     const cpus = this.#values[base] ?? Number.NaN;
     if (Number.isNaN(cpus)) return false;

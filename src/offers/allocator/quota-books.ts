@@ -14,7 +14,7 @@ import type { RoleNode, RoleQuota } from './role-tree.js';
 export type MinimumByIndex = readonly (readonly (readonly [index: number, milli: number])[])[];
 
 /** The quota tracking state of one role. */
-export class RoleStanding {
+export class RoleQuotaState {
   /** The role's own guarantee by name index, if it has one. */
   guaranteed: Float64Array | undefined;
   /** Whether the role's own guarantee is unmet. */
@@ -32,7 +32,7 @@ export class RoleStanding {
   isCountedForOwnMinimum = false;
 }
 
-export class QuotaBooks {
+export class QuotaTracker {
   /** The total of all unmet guarantees. */
   readonly required = new Quantities();
   /** Number of active roles that can still receive unreserved resources. */
@@ -59,7 +59,7 @@ export class QuotaBooks {
     const hasLimits = quota !== undefined && quota.limits.size > 0;
     standing.fits = hasLimits ? new Uint8Array(this.minimum.length) : undefined;
     this.#update(role);
-    this.#settleBelow(role);
+    this.#updateSubtree(role);
   }
 
   /** Updates `role` and its ancestors after its consumption changed. */
@@ -69,24 +69,24 @@ export class QuotaBooks {
 
   /** Updates `role` after one of its frameworks became active or inactive. */
   onActivity(role: RoleNode): void {
-    this.#settle(role);
+    this.#updateOpenState(role);
   }
 
   /** Adjusts the number of frameworks in `role` that override the minimum offer size. */
   onOwnMinimum(role: RoleNode, step: 1 | -1): void {
     role.standing.ownMinimums += step;
-    this.#settle(role);
+    this.#updateOpenState(role);
   }
 
   #update(role: RoleNode): void {
     for (let at: RoleNode | undefined = role; at !== undefined; at = at.parent) {
       const { fits, kept, keptBelow, guaranteed } = at.standing;
-      if (fits !== undefined && this.#updateFits(at, fits)) this.#settleBelow(at);
-      if (kept !== undefined || keptBelow !== undefined || guaranteed !== undefined) this.#updateKept(at);
+      if (fits !== undefined && this.#updateFits(at, fits)) this.#updateSubtree(at);
+      if (kept !== undefined || keptBelow !== undefined || guaranteed !== undefined) this.#updateHeadroom(at);
     }
   }
 
-  #updateKept(role: RoleNode): void {
+  #updateHeadroom(role: RoleNode): void {
     const { standing, parent } = role;
     if (parent === undefined) return;
     const { guaranteed, keptBelow } = standing;
@@ -95,10 +95,10 @@ export class QuotaBooks {
     const size = Math.max(guaranteed?.length ?? 0, keptBelow?.values.length ?? 0, standing.kept.values.length);
     standing.isLacking = false;
     for (let index = 0; index < size; index++) {
-      const lack = guaranteed === undefined ? 0 : (guaranteed[index] ?? 0) - role.consumed(index);
-      if (lack > 0) standing.isLacking = true;
+      const shortfall = guaranteed === undefined ? 0 : (guaranteed[index] ?? 0) - role.consumed(index);
+      if (shortfall > 0) standing.isLacking = true;
       // A guarantee includes those of its subroles, so take the maximum instead of the sum.
-      const now = Math.max(0, lack, keptBelow?.get(index) ?? 0);
+      const now = Math.max(0, shortfall, keptBelow?.get(index) ?? 0);
       const before = standing.kept.get(index);
       if (now === before) continue;
       standing.kept.set(index, now);
@@ -115,7 +115,7 @@ export class QuotaBooks {
   #updateFits(role: RoleNode, fits: Uint8Array): boolean {
     let isChanged = false;
     for (let alternative = 0; alternative < fits.length; alternative++) {
-      const now = this.#hasRoomFor(role, this.minimum[alternative] ?? []) ? 1 : 0;
+      const now = this.#fitsLimits(role, this.minimum[alternative] ?? []) ? 1 : 0;
       if (fits[alternative] === now) continue;
       fits[alternative] = now;
       isChanged = true;
@@ -123,7 +123,7 @@ export class QuotaBooks {
     return isChanged;
   }
 
-  #hasRoomFor(role: RoleNode, amounts: MinimumByIndex[number]): boolean {
+  #fitsLimits(role: RoleNode, amounts: MinimumByIndex[number]): boolean {
     const limits = role.quota?.limits;
     if (limits === undefined) return true;
     for (const [index, milli] of amounts) {
@@ -133,12 +133,12 @@ export class QuotaBooks {
     return true;
   }
 
-  #settleBelow(role: RoleNode): void {
-    this.#settle(role);
-    for (const child of role.children.values()) this.#settleBelow(child);
+  #updateSubtree(role: RoleNode): void {
+    this.#updateOpenState(role);
+    for (const child of role.children.values()) this.#updateSubtree(child);
   }
 
-  #settle(role: RoleNode): void {
+  #updateOpenState(role: RoleNode): void {
     const { standing } = role;
     const takesPart = role.activeClients > 0;
     const isOpen = takesPart && !this.#reachedLimit(role);

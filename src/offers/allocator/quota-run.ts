@@ -8,7 +8,7 @@
  */
 import type { Ledger } from './ledger.js';
 import { Quantities } from './quantities.js';
-import type { QuotaBooks } from './quota-books.js';
+import type { QuotaTracker } from './quota-books.js';
 import type { RoleNode } from './role-tree.js';
 
 export class QuotaRun {
@@ -16,11 +16,11 @@ export class QuotaRun {
   readonly requiredHeadroom = new Quantities();
   /** Unreserved, non-revocable scalars that are neither offered nor allocated. */
   readonly availableHeadroom = new Quantities();
-  readonly #books: QuotaBooks;
+  readonly #tracker: QuotaTracker;
 
   constructor(private readonly ledger: Ledger) {
-    this.#books = ledger.tree.quota;
-    this.requiredHeadroom.copy(this.#books.required);
+    this.#tracker = ledger.tree.quota;
+    this.requiredHeadroom.copy(this.#tracker.required);
     this.#computeAvailable();
   }
 
@@ -54,7 +54,7 @@ export class QuotaRun {
     for (let index = 0; index < missing.length; index++) {
       const milli = missing[index] ?? 0;
       if (milli === 0) continue;
-      missing[index] = Math.min(milli, roomBelowLimits(role, index));
+      missing[index] = Math.min(milli, remainingLimit(role, index));
       if (missing[index] !== 0) isWanted = true;
     }
     return isWanted ? missing : undefined;
@@ -62,19 +62,19 @@ export class QuotaRun {
 
   /** Returns how much more `role` may consume, by name index. Unlimited resources are Infinity. */
   remainingLimits(role: RoleNode): Float64Array {
-    return leastLimits(role, this.ledger.names.size, (at, index, milli) => Math.max(0, milli - at.consumed(index)));
+    return tightestLimits(role, this.ledger.names.size, (at, index, milli) => Math.max(0, milli - at.consumed(index)));
   }
 
   /** Returns what the limits would leave to `role` if all outstanding offers were declined. */
   remainingLimitsWithoutOffers(role: RoleNode): Float64Array {
-    return leastLimits(role, this.ledger.names.size, (at, index, milli) =>
+    return tightestLimits(role, this.ledger.names.size, (at, index, milli) =>
       Math.max(0, milli - at.allocatedFirm.get(index) - at.reservations.get(index)),
     );
   }
 
   /** Returns the effective limits of `role`, ignoring current consumption. */
   limitsOf(role: RoleNode): Float64Array {
-    return leastLimits(role, this.ledger.names.size, (_, __, milli) => milli);
+    return tightestLimits(role, this.ledger.names.size, (_, __, milli) => milli);
   }
 
   /** Caps `target` in place so that the headroom required for guarantees remains. */
@@ -89,7 +89,7 @@ export class QuotaRun {
 
   /** Whether limits and headroom prevent every role from receiving a minimum offer of unreserved resources. */
   get isSpent(): boolean {
-    const { minimum, openRoles, rolesWithOwnMinimum } = this.#books;
+    const { minimum, openRoles, rolesWithOwnMinimum } = this.#tracker;
     if (openRoles === 0) return true;
     if (rolesWithOwnMinimum > 0 || this.requiredHeadroom.isEmpty || minimum.length === 0) return false;
     return minimum.every((all) =>
@@ -103,9 +103,9 @@ export class QuotaRun {
   }
 
   /** Updates the headroom after quota resources were offered. The ledger must already be charged. */
-  onGiven(firm: Quantities, stage: 1 | 2): void {
-    if (stage === 1) this.requiredHeadroom.copy(this.#books.required);
-    this.availableHeadroom.subtractClamped(firm);
+  onOffered(offered: Quantities, stage: 1 | 2): void {
+    if (stage === 1) this.requiredHeadroom.copy(this.#tracker.required);
+    this.availableHeadroom.subtractClamped(offered);
   }
 
   #computeAvailable(): void {
@@ -124,7 +124,7 @@ export class QuotaRun {
  * Applies `leaves` to each limit of the role and its ancestors, and returns the minimum per name index. Unlimited
  * resources are Infinity.
  */
-export function leastLimits(
+export function tightestLimits(
   role: RoleNode,
   size: number,
   leaves: (at: RoleNode, index: number, milli: number) => number,
@@ -137,11 +137,11 @@ export function leastLimits(
 }
 
 /** Returns how much more of one resource the limits of the role and its ancestors allow, or Infinity. */
-function roomBelowLimits(role: RoleNode, index: number): number {
-  let room = Number.POSITIVE_INFINITY;
+function remainingLimit(role: RoleNode, index: number): number {
+  let remaining = Number.POSITIVE_INFINITY;
   for (let at: RoleNode | undefined = role; at !== undefined; at = at.parent) {
     const limit = at.quota?.limits.get(index);
-    if (limit !== undefined) room = Math.min(room, Math.max(0, limit - at.consumed(index)));
+    if (limit !== undefined) remaining = Math.min(remaining, Math.max(0, limit - at.consumed(index)));
   }
-  return room;
+  return remaining;
 }

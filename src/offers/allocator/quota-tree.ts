@@ -17,28 +17,28 @@ export interface QuotaAmounts {
 export function validateQuotaTree(quotas: ReadonlyMap<string, QuotaAmounts>): Rejection | undefined {
   for (const [role, { limits }] of quotas)
     for (const [name, limit] of limits) {
-      const complaint = limitComplaint(quotas, role, name, limit);
-      if (complaint !== undefined) return reject('invalid', complaint);
+      const error = validateLimit(quotas, role, name, limit);
+      if (error !== undefined) return reject('invalid', error);
     }
-  const complaint = guaranteeComplaint(quotas);
-  return complaint === undefined ? undefined : reject('invalid', complaint);
+  const error = validateGuarantees(quotas);
+  return error === undefined ? undefined : reject('invalid', error);
 }
 
-function limitComplaint(
+function validateLimit(
   quotas: ReadonlyMap<string, QuotaAmounts>,
   role: string,
   name: string,
   limit: number,
 ): string | undefined {
   for (let above = parentRole(role); above !== undefined; above = parentRole(above)) {
-    const most = quotas.get(above)?.limits.get(name);
-    if (most !== undefined && toMilli(limit) > toMilli(most))
-      return `the limit of ${limit} ${name} of role '${role}' is above the ${most} of role '${above}'`;
+    const ancestorLimit = quotas.get(above)?.limits.get(name);
+    if (ancestorLimit !== undefined && toMilli(limit) > toMilli(ancestorLimit))
+      return `the limit of ${limit} ${name} of role '${role}' is above the ${ancestorLimit} of role '${above}'`;
   }
   return undefined;
 }
 
-function guaranteeComplaint(quotas: ReadonlyMap<string, QuotaAmounts>): string | undefined {
+function validateGuarantees(quotas: ReadonlyMap<string, QuotaAmounts>): string | undefined {
   for (const [parent, sums] of childrenSums(quotas))
     for (const [name, milli] of sums) {
       const own = quotas.get(parent)?.guarantees.get(name) ?? 0;

@@ -249,16 +249,16 @@ export class RefuseFilters {
   }
 
   #pushHeap(id: number): void {
-    let place = this.#heapSize++;
+    let position = this.#heapSize++;
     const untilMs = this.#untilMs[id] ?? 0;
-    while (place > 0) {
-      const parent = (place - 1) >> 1;
+    while (position > 0) {
+      const parent = (position - 1) >> 1;
       const above = this.#heap[parent] ?? 0;
       if ((this.#untilMs[above] ?? 0) <= untilMs) break;
-      this.#heap[place] = above;
-      place = parent;
+      this.#heap[position] = above;
+      position = parent;
     }
-    this.#heap[place] = id;
+    this.#heap[position] = id;
   }
 
   #popHeap(): void {
@@ -267,32 +267,32 @@ export class RefuseFilters {
   }
 
   #sink(from: number, id: number): void {
-    let place = from;
+    let position = from;
     const untilMs = this.#untilMs[id] ?? 0;
     for (;;) {
-      let child = 2 * place + 1;
+      let child = 2 * position + 1;
       if (child >= this.#heapSize) break;
       if (child + 1 < this.#heapSize && this.#endAt(child + 1) < this.#endAt(child)) child++;
       if (this.#endAt(child) >= untilMs) break;
-      this.#heap[place] = this.#heap[child] ?? 0;
-      place = child;
+      this.#heap[position] = this.#heap[child] ?? 0;
+      position = child;
     }
-    this.#heap[place] = id;
+    this.#heap[position] = id;
   }
 
-  #endAt(place: number): number {
-    return this.#untilMs[this.#heap[place] ?? 0] ?? 0;
+  #endAt(position: number): number {
+    return this.#untilMs[this.#heap[position] ?? 0] ?? 0;
   }
 
   #dropDead(): void {
     let kept = 0;
-    for (let place = 0; place < this.#heapSize; place++) {
-      const id = this.#heap[place] ?? 0;
+    for (let position = 0; position < this.#heapSize; position++) {
+      const id = this.#heap[position] ?? 0;
       if (this.#refused[id] === undefined) this.#free.push(id);
       else this.#heap[kept++] = id;
     }
     this.#heapSize = kept;
-    for (let place = (kept >> 1) - 1; place >= 0; place--) this.#sink(place, this.#heap[place] ?? 0);
+    for (let position = (kept >> 1) - 1; position >= 0; position--) this.#sink(position, this.#heap[position] ?? 0);
   }
 }
 

@@ -7,9 +7,9 @@
  */
 import { assert } from '../../base/assert.js';
 import { parentRole } from '../resources/roles.js';
-import type { Client } from './allocator-state.js';
+import type { AllocatorClient } from './allocator-state.js';
 import { type Amounts, Quantities } from './quantities.js';
-import { type MinimumByIndex, QuotaBooks, RoleStanding } from './quota-books.js';
+import { type MinimumByIndex, QuotaTracker, RoleQuotaState } from './quota-books.js';
 import { type OrderKeys, orderKeys, type ShareTable } from './share-table.js';
 import { SiblingOrder, type SlotOrder } from './sibling-order.js';
 
@@ -27,7 +27,7 @@ export class RoleNode {
   weight = DEFAULT_WEIGHT;
   quota: RoleQuota | undefined;
   /** Frameworks tracked under exactly this role. */
-  readonly clients = new Map<string, Client>();
+  readonly clients = new Map<string, AllocatorClient>();
   readonly children = new Map<string, RoleNode>();
   /** Number of active `clients`. */
   activeClients = 0;
@@ -41,8 +41,8 @@ export class RoleNode {
   readonly allocatedFirm = new Quantities();
   /** Used by tasks and executors, whatever kind of resource. */
   readonly allocated = new Quantities();
-  /** State maintained by `QuotaBooks`. */
-  readonly standing = new RoleStanding();
+  /** State maintained by `QuotaTracker`. */
+  readonly standing = new RoleQuotaState();
   /** Active children, and `ownSlot` while the role is both leaf and inner node. */
   readonly childOrder: SiblingOrder;
   inOrder = false;
@@ -81,7 +81,7 @@ export class RoleNode {
 
 export class RoleTree {
   readonly root: RoleNode;
-  readonly quota: QuotaBooks;
+  readonly quota: QuotaTracker;
   readonly #nodes = new Map<string, RoleNode>();
   readonly #nodeOfSlot: (RoleNode | undefined)[] = [];
   /** Everything charged in the cluster. */
@@ -95,7 +95,7 @@ export class RoleTree {
     private readonly newClientOrder: () => SlotOrder,
     minimum: MinimumByIndex,
   ) {
-    this.quota = new QuotaBooks(minimum);
+    this.quota = new QuotaTracker(minimum);
     this.root = this.#create('', undefined);
   }
 
@@ -123,15 +123,15 @@ export class RoleTree {
    * Returns the role's node. For an unknown role, returns a temporary node that points to its ancestors but is not
    * added to the tree.
    */
-  imagine(path: string): RoleNode {
+  findOrHypothetical(path: string): RoleNode {
     const known = this.#nodes.get(path);
     if (known !== undefined) return known;
     const parentPath = parentRole(path);
-    const parent = parentPath === undefined ? this.root : this.imagine(parentPath);
+    const parent = parentPath === undefined ? this.root : this.findOrHypothetical(parentPath);
     return new RoleNode(path, parent, NO_SLOT, NO_SLOT, this.newClientOrder(), this.table);
   }
 
-  addClient(client: Client): void {
+  addClient(client: AllocatorClient): void {
     client.role.clients.set(client.frameworkId, client);
     for (let at: RoleNode | undefined = client.role; at !== undefined; at = at.parent) at.clientsWithin++;
   }
@@ -140,7 +140,7 @@ export class RoleTree {
    * Removes a client. A role's allocation count resets with its last framework, as in Mesos, where the role then leaves
    * the sorter. A weight, quota or reservation that keeps the node alive must not affect the order.
    */
-  removeClient({ role, frameworkId }: Client): void {
+  removeClient({ role, frameworkId }: AllocatorClient): void {
     role.clients.delete(frameworkId);
     if (role.clients.size === 0) this.table.count[role.ownSlot] = 0;
     for (let at: RoleNode | undefined = role; at !== undefined; at = at.parent)
@@ -151,7 +151,7 @@ export class RoleTree {
   /** Removes `node` and its ancestors as long as they are unused and have default settings. */
   prune(node: RoleNode): void {
     let candidate: RoleNode | undefined = node;
-    while (candidate?.parent !== undefined && isForgettable(candidate)) {
+    while (candidate?.parent !== undefined && isPrunable(candidate)) {
       const { parent, path, slot, ownSlot } = candidate as RoleNode & { parent: RoleNode };
       assert(!candidate.inOrder, 'a role without frameworks takes no part in allocation');
       parent.children.delete(path);
@@ -174,7 +174,7 @@ export class RoleTree {
   /** Records that a framework of `node` became active (+1) or inactive (-1). */
   changeActive(node: RoleNode, step: 1 | -1): void {
     node.activeClients += step;
-    this.#settleOrder(node);
+    this.#updateOrder(node);
     this.quota.onActivity(node);
     this.structureVersion++;
   }
@@ -270,7 +270,7 @@ export class RoleTree {
   }
 
   /** Inserts `node` and its ancestors into their sorters, or removes them, according to whether they are active. */
-  #settleOrder(node: RoleNode): void {
+  #updateOrder(node: RoleNode): void {
     const needsOwn = node.activeClients > 0 && node.activeChildren > 0;
     if (needsOwn !== node.ownInOrder) {
       node.ownInOrder = needsOwn;
@@ -283,11 +283,11 @@ export class RoleTree {
     if (node.inOrder) parent.childOrder.insert(node.slot);
     else parent.childOrder.remove(node.slot);
     parent.activeChildren += node.inOrder ? 1 : -1;
-    this.#settleOrder(parent);
+    this.#updateOrder(parent);
   }
 }
 
-function isForgettable(node: RoleNode): boolean {
+function isPrunable(node: RoleNode): boolean {
   return (
     node.clients.size === 0 &&
     node.children.size === 0 &&

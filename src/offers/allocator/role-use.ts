@@ -4,7 +4,7 @@
  */
 
 import { fromMilli } from '../resources/resource-value.js';
-import type { RoleUse } from './allocator.js';
+import type { RoleUsage } from './allocator.js';
 import type { Ledger } from './ledger.js';
 import type { RoleNode, RoleQuota } from './role-tree.js';
 
@@ -13,7 +13,7 @@ const OWN_WEIGHT = 1;
 
 type Amounts = ReadonlyMap<string, number>;
 
-export function describeRoles(ledger: Ledger): RoleUse[] {
+export function describeRoles(ledger: Ledger): RoleUsage[] {
   const fairShareOf = fairShares(ledger);
   return Array.from(ledger.tree.all(), (node) => ({
     name: node.path,
@@ -81,7 +81,7 @@ function weightOfActive(parent: RoleNode): number {
   return weight;
 }
 
-function describeQuota(ledger: Ledger, quota: RoleQuota | undefined): Pick<RoleUse, 'guarantee' | 'limit'> {
+function describeQuota(ledger: Ledger, quota: RoleQuota | undefined): Pick<RoleUsage, 'guarantee' | 'limit'> {
   const named = (byIndex: ReadonlyMap<number, number> | undefined): Amounts | undefined =>
     byIndex === undefined || byIndex.size === 0
       ? undefined

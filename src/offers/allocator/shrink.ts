@@ -4,7 +4,7 @@
  */
 import { type Random, shuffle } from '../../base/random.js';
 import type { ResourceEntry, Resources } from '../resources/resources.js';
-import { isFirmScalar } from './eligibility.js';
+import { isQuotaResource } from './eligibility.js';
 import type { ScalarNames } from './quantities.js';
 
 /**
@@ -15,10 +15,10 @@ export function shrinkScalars(scalars: Resources, target: Float64Array, names: S
   const takenOf = new Map<ResourceEntry, number>();
   for (const entry of inFairOrder(scalars.entries, random)) {
     const index = names.indexOf(entry.kind.name);
-    const room = left[index] ?? 0;
-    const taken = entry.kind.whole && entry.milli > room ? 0 : Math.min(entry.milli, Math.max(0, room));
+    const remaining = left[index] ?? 0;
+    const taken = entry.kind.whole && entry.milli > remaining ? 0 : Math.min(entry.milli, Math.max(0, remaining));
     takenOf.set(entry, taken);
-    if (index < left.length) left[index] = room - taken;
+    if (index < left.length) left[index] = remaining - taken;
   }
   return scalars.shrinkEach((entry) => {
     const taken = takenOf.get(entry) ?? 0;
@@ -30,15 +30,15 @@ export function shrinkScalars(scalars: Resources, target: Float64Array, names: S
 export const ANY_ORDER: Random = { next: () => 0 };
 
 /** Shrinks the unreserved, non-revocable scalars to `target` and keeps all other resources. */
-export function shrinkFirm(
+export function shrinkQuotaResources(
   resources: Resources,
   target: Float64Array,
   names: ScalarNames,
   random: Random = ANY_ORDER,
 ): Resources {
-  const firm = resources.filter(isFirmScalar);
-  const kept = shrinkScalars(firm, target, names, random);
-  return kept === firm ? resources : resources.filter((entry) => !isFirmScalar(entry)).add(kept);
+  const quotaResources = resources.filter(isQuotaResource);
+  const kept = shrinkScalars(quotaResources, target, names, random);
+  return kept === quotaResources ? resources : resources.filter((entry) => !isQuotaResource(entry)).add(kept);
 }
 
 function inFairOrder(entries: readonly ResourceEntry[], random: Random): readonly ResourceEntry[] {

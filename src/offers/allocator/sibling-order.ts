@@ -89,7 +89,7 @@ export class SiblingOrder implements SlotOrder {
       this.#take(slot);
       this.#place(slot);
     } else {
-      this.#takeKeys(slot);
+      this.#updateKeys(slot);
     }
   }
 
@@ -101,14 +101,14 @@ export class SiblingOrder implements SlotOrder {
     for (const slot of this.#dirty) this.#take(slot);
     const slots = this.#slots;
     const { sortedShare } = this.table;
-    const mostMisplaced = Math.max(16, this.length / 8);
+    const maxMisplaced = Math.max(16, this.length / 8);
     let misplaced = 0;
     let formerOfLast = 0;
     for (let i = this.#head; i < this.#tail; i++) {
       const slot = slots[i] ?? 0;
       const last = slots[i - 1] ?? 0;
       const former = sortedShare[slot] ?? 0;
-      this.#takeKeys(slot);
+      this.#updateKeys(slot);
       // Neighbours that were tied and still are remain in order, which saves comparing their paths.
       const isTiedAgain = former === formerOfLast && sortedShare[slot] === sortedShare[last];
       if (i === this.#head || isTiedAgain || !this.#isBefore(slot, last)) {
@@ -117,17 +117,17 @@ export class SiblingOrder implements SlotOrder {
       }
       misplaced++;
       // With many misplaced slots a full sort is cheaper. The remaining slots keep their old keys until then.
-      if (misplaced > mostMisplaced) break;
+      if (misplaced > maxMisplaced) break;
       const position = this.#search(slot, i);
       this.#move(position + 1, position, i);
       slots[position] = slot;
     }
     for (const slot of this.#dirty) this.#place(slot);
-    if (misplaced > mostMisplaced) this.#sortAll();
+    if (misplaced > maxMisplaced) this.#sortAll();
   }
 
   /** Copies the slot's live share and count to its sort keys. */
-  #takeKeys(slot: number): void {
+  #updateKeys(slot: number): void {
     this.table.recompute(slot);
     this.table.sortedShare[slot] = this.table.share[slot] ?? 0;
     this.table.sortedCount[slot] = this.table.count[slot] ?? 0;
@@ -136,7 +136,7 @@ export class SiblingOrder implements SlotOrder {
   #sortAll(): void {
     const { share, count, path } = this.table;
     const slots = this.#slots.subarray(this.#head, this.#tail);
-    for (const slot of slots) this.#takeKeys(slot);
+    for (const slot of slots) this.#updateKeys(slot);
     if (slots.length < 2) return;
     slots.sort(
       (a, b) =>
@@ -185,7 +185,7 @@ export class SiblingOrder implements SlotOrder {
   }
 
   #place(slot: number): void {
-    this.#takeKeys(slot);
+    this.#updateKeys(slot);
     if (this.#head === 0 || this.#tail === this.#slots.length) this.#recentre();
     const isLast = this.length === 0 || this.#isBefore(this.#slots[this.#tail - 1] ?? 0, slot);
     const position = isLast ? this.#tail : this.#search(slot);

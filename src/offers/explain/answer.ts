@@ -9,7 +9,7 @@ import type * as scheduler from '../../wire/gen/scheduler.js';
 import type { Resources } from '../resources/resources.js';
 
 /** Reasons why resources are not offered, in the order in which the allocator checks them. */
-export type Code =
+export type ExplainCode =
   // The state of the cluster or the framework, which rules out all agents.
   | 'NO_AGENTS'
   | 'PAUSED'
@@ -49,7 +49,7 @@ export type Code =
   /** Nothing blocks the resources; the next run offers them. */
   | 'AVAILABLE';
 
-export interface Question {
+export interface ExplainQuery {
   readonly frameworkId?: string | undefined;
   /** Restricts the query to this role and its descendants. */
   readonly role?: string | undefined;
@@ -69,7 +69,7 @@ export interface Question {
 }
 
 /** The shortfall of one resource: the amounts requested, available (`has`) and missing (`lacks`). */
-export interface Shortage {
+export interface ResourceShortfall {
   readonly name: string;
   readonly wanted: number;
   readonly has: number;
@@ -80,7 +80,7 @@ export interface Shortage {
 }
 
 /** A framework or role that ties up resources through tasks, an offer, a reservation or a guarantee. */
-export interface Holder {
+export interface ResourceHolder {
   readonly frameworkId?: string | undefined;
   readonly frameworkName?: string | undefined;
   readonly role: string;
@@ -95,7 +95,7 @@ export interface Holder {
 }
 
 /** A position in the fair-share order: the dominant share, including offers, and the weight that divides it. */
-export interface Standing {
+export interface ShareRank {
   /** The role at the level that decides the order. Undefined when comparing frameworks within one role. */
   readonly role: string | undefined;
   readonly frameworkId: string;
@@ -105,10 +105,10 @@ export interface Standing {
 }
 
 /** The structured data of a reason. `code` determines which fields are set (see the table in docs/extension-api.md). */
-export interface Detail {
-  readonly code: Code;
-  readonly shortages?: readonly Shortage[] | undefined;
-  readonly holders?: readonly Holder[] | undefined;
+export interface ReasonDetail {
+  readonly code: ExplainCode;
+  readonly shortages?: readonly ResourceShortfall[] | undefined;
+  readonly holders?: readonly ResourceHolder[] | undefined;
   /**
    * QUOTA_LIMIT: the role that has the limit. SUPPRESSED, NOT_SUBSCRIBED, BACKPRESSURE, OFFER_LIMIT: the affected role.
    */
@@ -130,8 +130,8 @@ export interface Detail {
   readonly region?: string | undefined;
   readonly masterRegion?: string | undefined;
   /** DRF_ORDER: the frameworks that are served earlier, in order. `own` is the queried framework's position. */
-  readonly ahead?: readonly Standing[] | undefined;
-  readonly own?: Standing | undefined;
+  readonly ahead?: readonly ShareRank[] | undefined;
+  readonly own?: ShareRank | undefined;
   /** Whether the queried framework itself holds the offer. */
   readonly isOwn?: boolean | undefined;
   /** DRF_ORDER: the sorter is weighted random, so there is no fixed order. */
@@ -143,7 +143,7 @@ export interface Detail {
   readonly fraction?: number | undefined;
 }
 
-export interface Reason extends Detail {
+export interface ExplainReason extends ReasonDetail {
   readonly message: string;
   /** Number of agents for which this is the first blocking reason. */
   readonly agents: number;
@@ -154,31 +154,31 @@ export interface Reason extends Detail {
   /** Free resources on the best agent that are visible to the queried framework. */
   readonly bestAvailable?: Resources | undefined;
   /** Further reasons that would block the best agent once this one is resolved. */
-  readonly behind: readonly Code[];
+  readonly behind: readonly ExplainCode[];
 }
 
 /** The result for one agent or, in a query about a single agent, for one framework under one role. */
-export interface Finding {
+export interface ExplainEntry {
   readonly agentId: string;
   readonly hostname?: string | undefined;
   readonly frameworkId?: string | undefined;
   readonly frameworkName?: string | undefined;
   readonly role?: string | undefined;
-  readonly code: Code;
+  readonly code: ExplainCode;
   readonly message: string;
-  readonly behind: readonly Code[];
+  readonly behind: readonly ExplainCode[];
 }
 
-export interface Answer {
+export interface ExplainResult {
   /** One sentence with numbers. */
   readonly summary: string;
   /** The recommended next step, as a sentence. `commands` carry it out. */
   readonly firstStep: string;
   readonly commands: readonly string[];
   /** Most important first; never empty. */
-  readonly reasons: readonly Reason[];
+  readonly reasons: readonly ExplainReason[];
   /** Up to `listed` individual results, closest to an offer first. */
-  readonly findings: readonly Finding[];
+  readonly findings: readonly ExplainEntry[];
   /** How many agents were considered. */
   readonly agents: number;
   /** Number of agents that nothing blocks from being offered. */
@@ -186,7 +186,7 @@ export interface Answer {
 }
 
 /** A reason, known only to the master, why an agent is not offered. */
-export interface AgentTrouble {
+export interface AgentBlocker {
   readonly code: 'UNREACHABLE' | 'DEACTIVATED' | 'DRAINING' | 'MAINTENANCE' | 'FULL';
   /**
    * Refines `code`. UNREACHABLE may be DISCONNECTED, or RECOVERED (not re-registered since the last election). DRAINING
@@ -197,7 +197,7 @@ export interface AgentTrouble {
   readonly untilUnixMs?: number | undefined;
 }
 
-export interface AbsentAgent extends AgentTrouble {
+export interface AbsentAgent extends AgentBlocker {
   readonly id: string;
   readonly hostname: string | undefined;
 }
@@ -206,14 +206,14 @@ export interface AbsentAgent extends AgentTrouble {
  * Master state that the allocator does not have. The caller supplies it so that `explain` stays pure. Lookups are O(1),
  * except for the iterables.
  */
-export interface ClusterFacts {
+export interface ExplainMasterState {
   findFrameworkName(frameworkId: string): string | undefined;
   /** Returns ACTIVE, DISCONNECTED, RECOVERED, REMOVING or COMPLETED, or undefined for an unknown framework. */
   findFrameworkState(
     frameworkId: string,
   ): { readonly state: string; readonly sinceUnixMs: number | undefined } | undefined;
   /** Returns why the master keeps the agent out of offers, or undefined if it does not. */
-  findAgentTrouble(agentId: string): AgentTrouble | undefined;
+  findAgentTrouble(agentId: string): AgentBlocker | undefined;
   canHoldLimits(agentId: string): boolean;
   offersOn(agentId: string): Iterable<{
     readonly id: string;
@@ -239,10 +239,10 @@ export interface ClusterFacts {
  * An incremental `explain` computation; each `next` does a small slice of work. Pass the current time if the allocator
  * may have changed since the last slice, and undefined otherwise.
  */
-export type Explanation = Generator<undefined, Answer, Instant | undefined>;
+export type IncrementalExplain = Generator<undefined, ExplainResult, Instant | undefined>;
 
 /** The default for callers that have no master state. */
-export const NO_FACTS: ClusterFacts = {
+export const NO_MASTER_STATE: ExplainMasterState = {
   findFrameworkName: () => undefined,
   findFrameworkState: () => undefined,
   findAgentTrouble: () => undefined,

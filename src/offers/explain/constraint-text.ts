@@ -2,18 +2,18 @@
 
 import type * as mesos from '../../wire/gen/mesos.js';
 import type * as scheduler from '../../wire/gen/scheduler.js';
-import { compileOne, selectorOf } from '../allocator/offer-constraints.js';
+import { compileAttributeConstraint, selectorOf } from '../allocator/offer-constraints.js';
 
 const MAX_GROUPS = 3;
 
 /** Describes the first failing constraint of each group. Returns undefined if the agent satisfies any group. */
-export function failedConstraint(
+export function describeFailedConstraint(
   { groups = [] }: scheduler.OfferConstraints_RoleConstraints,
   agent: mesos.AgentInfo,
 ): string | undefined {
   const failures: Failure[] = [];
   for (const { attribute_constraints: all = [] } of groups) {
-    const failed = all.find((constraint) => !compileOne(constraint)(agent));
+    const failed = all.find((constraint) => !compileAttributeConstraint(constraint)(agent));
     if (failed === undefined) return undefined;
     const found = attributeOf(failed, agent);
     failures.push({
@@ -23,7 +23,7 @@ export function failedConstraint(
     });
   }
   if (failures.length === 0) return 'none of no groups';
-  const texts = [...new Set(failures.filter((failure) => !isKnownBetter(failure, failures)).map(({ text }) => text))];
+  const texts = [...new Set(failures.filter((failure) => !isRedundant(failure, failures)).map(({ text }) => text))];
   const more = texts.length > MAX_GROUPS ? ` or ${texts.length - MAX_GROUPS} more` : '';
   return `${texts.slice(0, MAX_GROUPS).join(' or ')}${more}`;
 }
@@ -38,7 +38,7 @@ interface Failure {
  * Whether a "missing" failure is redundant because another with the same name has a value. A zone can be an attribute
  * or part of the fault domain.
  */
-function isKnownBetter({ name, isMissing }: Failure, failures: readonly Failure[]): boolean {
+function isRedundant({ name, isMissing }: Failure, failures: readonly Failure[]): boolean {
   return isMissing && failures.some((other) => other.name === name && !other.isMissing);
 }
 

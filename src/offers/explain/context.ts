@@ -1,12 +1,12 @@
 /** The inputs of `explain`: the allocator's state, which is only read, and additional state from the master. */
 import type { Instant } from '../../base/clock.js';
-import type { AgentState, Client } from '../allocator/allocator-state.js';
+import type { AgentState, AllocatorClient } from '../allocator/allocator-state.js';
 import type { Ledger } from '../allocator/ledger.js';
 import type { MinAllocatable } from '../allocator/min-allocatable.js';
 import type { AgentPredicate } from '../allocator/offer-constraints.js';
 import type { QuotaRun } from '../allocator/quota-run.js';
-import type { ClusterFacts, Question } from './answer.js';
-import { type Wish, wishFor } from './wish.js';
+import type { ExplainMasterState, ExplainQuery } from './answer.js';
+import { type ResourceRequest, resourceRequestFor } from './wish.js';
 
 export interface ExplainContext {
   readonly ledger: Ledger;
@@ -22,21 +22,21 @@ export interface ExplainContext {
   /** The master's region. */
   readonly region: string | undefined;
   readonly now: Instant;
-  readonly facts: ClusterFacts;
+  readonly facts: ExplainMasterState;
 }
 
 /** The context of one explain query, including its compiled constraints. */
-export interface Inquiry extends ExplainContext {
-  readonly question: Question;
+export interface ExplainQueryContext extends ExplainContext {
+  readonly question: ExplainQuery;
   readonly constraints: AgentPredicate | undefined;
 }
 
-export function wishOf({ question, minimum }: Inquiry, client: Client): Wish {
-  return wishFor(question.wanted, client.minAllocatable ?? minimum);
+export function resourceRequestOf({ question, minimum }: ExplainQueryContext, client: AllocatorClient): ResourceRequest {
+  return resourceRequestFor(question.wanted, client.minAllocatable ?? minimum);
 }
 
 /** An agent and a client (a framework under one role) to evaluate together. */
-export interface Pair {
+export interface AgentClientPair {
   readonly agent: AgentState;
-  readonly client: Client;
+  readonly client: AllocatorClient;
 }

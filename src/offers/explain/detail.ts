@@ -1,87 +1,87 @@
 /**
  * Computes the structured data of a reason for one agent and client. Only called for reasons that are reported. Pure.
  */
-import { thousandths } from '../../base/text/format.js';
-import { maySee, withheldFor } from '../allocator/eligibility.js';
+import { roundToThousandths } from '../../base/text/format.js';
+import { isResourceVisible, missingCapabilityForKind } from '../allocator/eligibility.js';
 import type { RoleNode } from '../allocator/role-tree.js';
 import { fromMilli } from '../resources/resource-value.js';
 import { Resources } from '../resources/resources.js';
 import { isAllocatableToRole, isStrictSubroleOf } from '../resources/roles.js';
-import type { Code, Detail, Holder, Shortage } from './answer.js';
-import { failedConstraint } from './constraint-text.js';
-import { type Inquiry, type Pair, wishOf } from './context.js';
-import { missingCapability, splitOf, visibleIn, withinRoom } from './obstacles.js';
-import { isForRevocable, isMet, shortagesOf } from './wish.js';
+import type { ExplainCode, ReasonDetail, ResourceHolder, ResourceShortfall } from './answer.js';
+import { describeFailedConstraint } from './constraint-text.js';
+import { type ExplainQueryContext, type AgentClientPair, resourceRequestOf } from './context.js';
+import { missingCapability, applyOfferFraction, visibleFreeResources, offerableResources } from './obstacles.js';
+import { isForRevocable, isRequestMet, shortfallsOf } from './wish.js';
 
 /** Maximum number of holders listed per reason. */
 const MAX_HOLDERS = 5;
 
-export function detailOf(inquiry: Inquiry, code: Code, pair: Pair): Detail {
+export function reasonDetailOf(query: ExplainQueryContext, code: ExplainCode, pair: AgentClientPair): ReasonDetail {
   switch (code) {
     case 'UNREACHABLE':
     case 'DEACTIVATED':
     case 'DRAINING':
     case 'MAINTENANCE':
     case 'FULL':
-      return { ...inquiry.facts.findAgentTrouble(pair.agent.id), code };
+      return { ...query.facts.findAgentTrouble(pair.agent.id), code };
     case 'CAPABILITY':
-      return capabilityDetail(inquiry, pair);
+      return capabilityDetail(query, pair);
     case 'REGION': {
       const region = pair.agent.info.domain?.fault_domain?.region.name;
-      return { code, region, masterRegion: inquiry.region };
+      return { code, region, masterRegion: query.region };
     }
     case 'CONSTRAINT':
-      return { code, constraint: constraintOf(inquiry, pair) };
+      return { code, constraint: constraintOf(query, pair) };
     case 'TOO_SMALL': {
-      const wish = wishOf(inquiry, pair.client);
-      const lendsNothing = isForRevocable(wish) && pair.agent.total.revocable().isEmpty;
-      return { code, shortages: shortagesOf(wish, pair.agent.total), lendsNothing };
+      const request = resourceRequestOf(query, pair.client);
+      const lendsNothing = isForRevocable(request) && pair.agent.total.revocable().isEmpty;
+      return { code, shortages: shortfallsOf(request, pair.agent.total), lendsNothing };
     }
     case 'RESERVED':
-      return reservedDetail(inquiry, pair);
+      return reservedDetail(query, pair);
     case 'OFFER_FRACTION':
-      return fractionDetail(inquiry, pair);
+      return fractionDetail(query, pair);
     case 'IN_USE':
     case 'OFFERED':
-      return heldDetail(inquiry, code, pair);
+      return heldDetail(query, code, pair);
     case 'QUOTA_LIMIT':
-      return limitDetail(inquiry, pair);
+      return limitDetail(query, pair);
     case 'HEADROOM':
-      return headroomDetail(inquiry, pair);
+      return headroomDetail(query, pair);
     case 'BELOW_MINIMUM': {
-      const minimum = wishOf({ ...inquiry, question: { wanted: Resources.empty } }, pair.client);
-      return { code, shortages: shortagesOf(minimum, visibleIn(inquiry, pair)) };
+      const minimum = resourceRequestOf({ ...query, question: { wanted: Resources.empty } }, pair.client);
+      return { code, shortages: shortfallsOf(minimum, visibleFreeResources(query, pair)) };
     }
     case 'FILTERED':
-      return filterDetail(inquiry, pair);
+      return filterDetail(query, pair);
     default:
       return { code };
   }
 }
 
-function capabilityDetail(inquiry: Inquiry, pair: Pair): Detail {
+function capabilityDetail(query: ExplainQueryContext, pair: AgentClientPair): ReasonDetail {
   const { agent, client } = pair;
-  const missing = missingCapability(inquiry, pair);
+  const missing = missingCapability(query, pair);
   if (missing !== undefined) return { code: 'CAPABILITY', ...missing };
   const withheld = agent.total.entries.find(
     ({ kind }) =>
-      isAllocatableToRole(kind.reservationRole, client.role.path) && withheldFor(client, kind) !== undefined,
+      isAllocatableToRole(kind.reservationRole, client.role.path) && missingCapabilityForKind(client, kind) !== undefined,
   );
-  const capability = withheld === undefined ? undefined : withheldFor(client, withheld.kind);
+  const capability = withheld === undefined ? undefined : missingCapabilityForKind(client, withheld.kind);
   return { code: 'CAPABILITY', capability, lackedBy: 'framework' };
 }
 
-function constraintOf({ question, ledger }: Inquiry, { agent, client }: Pair): string | undefined {
+function constraintOf({ question, ledger }: ExplainQueryContext, { agent, client }: AgentClientPair): string | undefined {
   const ofFramework = ledger.frameworks.get(client.frameworkId)?.offerConstraints?.role_constraints;
   const constraints = question.constraints ?? ofFramework?.[client.role.path];
-  return constraints === undefined ? undefined : failedConstraint(constraints, agent.info);
+  return constraints === undefined ? undefined : describeFailedConstraint(constraints, agent.info);
 }
 
 /** Lists the roles for which the missing resources are reserved. */
-function reservedDetail(inquiry: Inquiry, pair: Pair): Detail {
+function reservedDetail(query: ExplainQueryContext, pair: AgentClientPair): ReasonDetail {
   const { agent, client } = pair;
-  const open = agent.total.filter((entry) => maySee(client, entry));
-  const shortages = shortagesOf(wishOf(inquiry, client), open);
+  const open = agent.total.filter((entry) => isResourceVisible(client, entry));
+  const shortages = shortfallsOf(resourceRequestOf(query, client), open);
   const names = new Set(shortages.map(({ name }) => name));
   const ofRole = new Map<string, Resources>();
   for (const role of new Set(agent.total.reserved().entries.map(({ kind }) => kind.reservationRole))) {
@@ -93,44 +93,44 @@ function reservedDetail(inquiry: Inquiry, pair: Pair): Detail {
 }
 
 /** Reports how far the agent's largest possible offer falls short of the request. */
-function fractionDetail(inquiry: Inquiry, pair: Pair): Detail {
+function fractionDetail(query: ExplainQueryContext, pair: AgentClientPair): ReasonDetail {
   const { agent, client } = pair;
-  const wish = wishOf(inquiry, client);
-  const ofWhole = splitOf(
-    inquiry,
+  const request = resourceRequestOf(query, client);
+  const ofWhole = applyOfferFraction(
+    query,
     pair,
-    agent.total.filter((entry) => maySee(client, entry)),
+    agent.total.filter((entry) => isResourceVisible(client, entry)),
   );
-  const ofFree = splitOf(inquiry, pair, visibleIn(inquiry, pair));
-  const offer = isMet(wish, ofWhole) ? ofFree : ofWhole;
-  return { code: 'OFFER_FRACTION', shortages: shortagesOf(wish, offer), fraction: inquiry.maxOfferFraction };
+  const ofFree = applyOfferFraction(query, pair, visibleFreeResources(query, pair));
+  const offer = isRequestMet(request, ofWhole) ? ofFree : ofWhole;
+  return { code: 'OFFER_FRACTION', shortages: shortfallsOf(request, offer), fraction: query.maxOfferFraction };
 }
 
 /** Lists the frameworks that use the missing resources or hold offers for them. */
-function heldDetail(inquiry: Inquiry, code: 'IN_USE' | 'OFFERED', pair: Pair): Detail {
+function heldDetail(query: ExplainQueryContext, code: 'IN_USE' | 'OFFERED', pair: AgentClientPair): ReasonDetail {
   const { agent, client } = pair;
-  const shortages = shortagesOf(wishOf(inquiry, client), visibleIn(inquiry, pair));
-  const holders = code === 'OFFERED' ? offerHolders(inquiry, pair) : taskHolders(inquiry, pair);
+  const shortages = shortfallsOf(resourceRequestOf(query, client), visibleFreeResources(query, pair));
+  const holders = code === 'OFFERED' ? offerHolders(query, pair) : taskHolders(query, pair);
   const sinceUnixMs = earliest(holders);
   const isOwn =
-    code === 'OFFERED' && holders.some(({ frameworkId, role }) => isAsked(inquiry, pair, frameworkId, role));
+    code === 'OFFERED' && holders.some(({ frameworkId, role }) => isQueried(query, pair, frameworkId, role));
   const names = new Set(shortages.map(({ name }) => name));
-  const missing = (holder: Holder) =>
+  const missing = (holder: ResourceHolder) =>
     holder.resources.filter(({ kind }) => names.size === 0 || names.has(kind.name) || agent.available.isEmpty);
-  const told = holders.filter((holder) => !missing(holder).isEmpty).slice(0, MAX_HOLDERS);
-  return { code, shortages, holders: told, sinceUnixMs, ...(isOwn ? { isOwn } : {}) };
+  const listed = holders.filter((holder) => !missing(holder).isEmpty).slice(0, MAX_HOLDERS);
+  return { code, shortages, holders: listed, sinceUnixMs, ...(isOwn ? { isOwn } : {}) };
 }
 
-function isAsked({ question }: Inquiry, { client }: Pair, frameworkId: string | undefined, role: string): boolean {
+function isQueried({ question }: ExplainQueryContext, { client }: AgentClientPair, frameworkId: string | undefined, role: string): boolean {
   return question.frameworkId !== undefined && frameworkId === client.frameworkId && role === client.role.path;
 }
 
-function earliest(holders: readonly Holder[]): number | undefined {
+function earliest(holders: readonly ResourceHolder[]): number | undefined {
   const times = holders.flatMap(({ sinceUnixMs }) => (sinceUnixMs === undefined ? [] : [sinceUnixMs]));
   return times.length === 0 ? undefined : Math.min(...times);
 }
 
-function offerHolders({ facts, ledger }: Inquiry, { agent }: Pair): readonly Holder[] {
+function offerHolders({ facts, ledger }: ExplainQueryContext, { agent }: AgentClientPair): readonly ResourceHolder[] {
   const known = Array.from(facts.offersOn(agent.id), (offer) => ({
     frameworkId: offer.frameworkId,
     frameworkName: facts.findFrameworkName(offer.frameworkId),
@@ -145,11 +145,11 @@ function offerHolders({ facts, ledger }: Inquiry, { agent }: Pair): readonly Hol
   return holdersOf(facts, agent, ledger.clients, (held, used) => held.subtract(used));
 }
 
-function taskHolders({ facts, ledger }: Inquiry, { agent }: Pair): readonly Holder[] {
+function taskHolders({ facts, ledger }: ExplainQueryContext, { agent }: AgentClientPair): readonly ResourceHolder[] {
   const offers = Array.from(facts.offersOn(agent.id));
   if (offers.length === 0)
     return holdersOf(facts, agent, ledger.clients, (held, used) => held.subtract(held.subtract(used)));
-  const offeredTo = (holder: Holder) =>
+  const offeredTo = (holder: ResourceHolder) =>
     Resources.sum(
       offers
         .filter(({ frameworkId, role }) => frameworkId === holder.frameworkId && role === holder.role)
@@ -165,13 +165,13 @@ function taskHolders({ facts, ledger }: Inquiry, { agent }: Pair): readonly Hold
  * role's usage.
  */
 function holdersOf(
-  facts: Inquiry['facts'],
-  agent: Pair['agent'],
-  clients: Inquiry['ledger']['clients'],
+  facts: ExplainQueryContext['facts'],
+  agent: AgentClientPair['agent'],
+  clients: ExplainQueryContext['ledger']['clients'],
   part: (held: Resources, used: Resources) => Resources,
-): readonly Holder[] {
+): readonly ResourceHolder[] {
   const usedBy = agent.allocated.byAllocationRole();
-  const holders: Holder[] = [];
+  const holders: ResourceHolder[] = [];
   for (const [slot, held] of agent.allocations.entries()) {
     const client = clients[slot];
     if (client === undefined) continue;
@@ -185,19 +185,19 @@ function holdersOf(
 }
 
 /** Reports the tightest quota limit on the missing resource, among the role and its ancestors. */
-function limitDetail(inquiry: Inquiry, pair: Pair): Detail {
-  const { quota, ledger } = inquiry;
+function limitDetail(query: ExplainQueryContext, pair: AgentClientPair): ReasonDetail {
+  const { quota, ledger } = query;
   const { client, agent } = pair;
-  const free = agent.total.filter((entry) => maySee(client, entry));
+  const free = agent.total.filter((entry) => isResourceVisible(client, entry));
   const code = 'QUOTA_LIMIT';
   if (quota === undefined) return { code };
   const limits = quota.remainingLimits(client.role);
-  const shortages = roomShortages(inquiry, pair, free, limits);
+  const shortages = quotaShortfalls(query, pair, free, limits);
   const [first] = shortages;
   if (first === undefined) return { code };
   const index = ledger.names.indexOf(first.name);
   const owner = limitOwner(client.role, index, limits[index] ?? 0);
-  const limited = shortages.map((shortage): Shortage => {
+  const limited = shortages.map((shortage): ResourceShortfall => {
     const at = ledger.names.indexOf(shortage.name);
     const limit = owner?.quota?.limits.get(at);
     return limit === undefined
@@ -216,16 +216,16 @@ function limitOwner(role: RoleNode, index: number, left: number): RoleNode | und
 }
 
 /** Lists the roles with unmet guarantees, and their shortfall in the requested resources. */
-function headroomDetail(inquiry: Inquiry, pair: Pair): Detail {
-  const { quota, ledger } = inquiry;
+function headroomDetail(query: ExplainQueryContext, pair: AgentClientPair): ReasonDetail {
+  const { quota, ledger } = query;
   const code = 'HEADROOM';
   if (quota === undefined) return { code };
   const { client, agent } = pair;
-  const free = agent.total.filter((entry) => maySee(client, entry));
+  const free = agent.total.filter((entry) => isResourceVisible(client, entry));
   const spare = quota.boundByHeadroom(quota.remainingLimits(client.role));
-  const shortages = roomShortages(inquiry, pair, free, spare);
+  const shortages = quotaShortfalls(query, pair, free, spare);
   const names = new Set(shortages.map(({ name }) => name));
-  const holders: Holder[] = [];
+  const holders: ResourceHolder[] = [];
   for (const role of ledger.tree.all()) {
     const servesClient = role === client.role || isStrictSubroleOf(client.role.path, role.path);
     const missing = servesClient ? undefined : quota.findUnsatisfied(role);
@@ -239,27 +239,27 @@ function headroomDetail(inquiry: Inquiry, pair: Pair): Detail {
   return { code, shortages, holders: holders.slice(0, MAX_HOLDERS) };
 }
 
-/** Returns the request's shortfalls when unreserved, non-revocable scalars are capped at `room`. */
-function roomShortages(inquiry: Inquiry, { client }: Pair, free: Resources, room: Float64Array): readonly Shortage[] {
-  const { names } = inquiry.ledger;
-  const wish = wishOf(inquiry, client);
-  const wanted = shortagesOf(wish, Resources.empty);
+/** Returns the request's shortfalls when unreserved, non-revocable scalars are capped at `allowance`. */
+function quotaShortfalls(query: ExplainQueryContext, { client }: AgentClientPair, free: Resources, allowance: Float64Array): readonly ResourceShortfall[] {
+  const { names } = query.ledger;
+  const request = resourceRequestOf(query, client);
+  const wanted = shortfallsOf(request, Resources.empty);
   return wanted.flatMap(({ name, wanted: amount }) => {
     const index = names.names.indexOf(name);
-    const left = index < 0 ? Number.POSITIVE_INFINITY : (room[index] ?? Number.POSITIVE_INFINITY);
+    const left = index < 0 ? Number.POSITIVE_INFINITY : (allowance[index] ?? Number.POSITIVE_INFINITY);
     const bound = free.filter(
       ({ kind }) => kind.reservations.length === 0 && !kind.revocable && kind.type === 'SCALAR',
     );
     const has = fromMilli(
       free.quantityMilli(name) - bound.quantityMilli(name) + Math.min(left, bound.quantityMilli(name)),
     );
-    return has >= amount ? [] : [{ name, wanted: amount, has, lacks: thousandths(amount - has) }];
+    return has >= amount ? [] : [{ name, wanted: amount, has, lacks: roundToThousandths(amount - has) }];
   });
 }
 
-function filterDetail(inquiry: Inquiry, pair: Pair): Detail {
-  const { ledger, facts, now } = inquiry;
-  const offer = withinRoom(inquiry, pair, visibleIn(inquiry, pair));
+function filterDetail(query: ExplainQueryContext, pair: AgentClientPair): ReasonDetail {
+  const { ledger, facts, now } = query;
+  const offer = offerableResources(query, pair, visibleFreeResources(query, pair));
   const filter = ledger.filters.findBlocking(pair.client.slot, pair.agent.slot, offer, now.monotonicMs);
   if (filter === undefined) return { code: 'FILTERED' };
   const { decline } = filter;

@@ -8,107 +8,107 @@
  *
  * On a large cluster the scan can be split into slices. The ledger changes between slices and is not snapshotted, so
  * counts span the whole scan. Everything that the result names (best agents, listed entries, shares, amounts) is
- * re-evaluated in the last slice. See `Survey.renewed`.
+ * re-evaluated in the last slice. See `ExplainScan.renewed`.
  */
 
 import { present } from '../../base/assert.js';
 import type { Instant } from '../../base/clock.js';
 import { formatCounted } from '../../base/text/format.js';
-import type { Client } from '../allocator/allocator-state.js';
+import type { AllocatorClient } from '../allocator/allocator-state.js';
 import { compileGroups } from '../allocator/offer-constraints.js';
-import type { Answer, Detail, Explanation, Finding, Question, Reason } from './answer.js';
-import type { ExplainContext, Inquiry } from './context.js';
-import { visibleIn } from './obstacles.js';
-import { CLIENT_CODES, type Look, Survey } from './survey.js';
-import { amountsText, firstStepOf, opened, SHORT_WORDS, sentenceOf, type Told } from './words.js';
+import type { ExplainResult, ReasonDetail, IncrementalExplain, ExplainEntry, ExplainQuery, ExplainReason } from './answer.js';
+import type { ExplainContext, ExplainQueryContext } from './context.js';
+import { visibleFreeResources } from './obstacles.js';
+import { CLIENT_CODES, type AgentEvaluation, ExplainScan } from './survey.js';
+import { amountsText, recommendedStepFor, capitalizeSentence, REASON_LABELS, formatReason, type ReasonMessageContext } from './words.js';
 
-const MAX_ASIDE = 5;
+const MAX_BLOCKED_ROLES = 5;
 
-export function explain(context: ExplainContext, question: Question): Answer {
-  const inquiry = inquiryOf(context, question);
-  return new Report(inquiry, new Survey(inquiry).visitAll()).answer();
+export function explain(context: ExplainContext, question: ExplainQuery): ExplainResult {
+  const queryContext = queryContextOf(context, question);
+  return new Report(queryContext, new ExplainScan(queryContext).visitAll()).answer();
 }
 
 /** Incremental form of `explain`. `contextAt` returns a context for the allocator's state at the time of the call. */
 export function* explainInSlices(
   contextAt: (now: Instant) => ExplainContext,
-  question: Question,
+  question: ExplainQuery,
   now: Instant,
-): Explanation {
-  const inquiry = inquiryOf(contextAt(now), question);
-  const survey = new Survey(inquiry);
+): IncrementalExplain {
+  const queryContext = queryContextOf(contextAt(now), question);
+  const scan = new ExplainScan(queryContext);
   let resumedAt: Instant | undefined;
-  for (const _ of survey.visit()) resumedAt = (yield) ?? resumedAt;
-  if (resumedAt === undefined) return new Report(inquiry, survey).answer();
-  const renewed = { ...inquiry, ...contextAt(resumedAt) };
-  return new Report(renewed, survey.renewed(renewed)).answer();
+  for (const _ of scan.visit()) resumedAt = (yield) ?? resumedAt;
+  if (resumedAt === undefined) return new Report(queryContext, scan).answer();
+  const renewed = { ...queryContext, ...contextAt(resumedAt) };
+  return new Report(renewed, scan.renewed(renewed)).answer();
 }
 
-function inquiryOf(context: ExplainContext, question: Question): Inquiry {
+function queryContextOf(context: ExplainContext, question: ExplainQuery): ExplainQueryContext {
   const constraints = question.constraints === undefined ? undefined : compileGroups(question.constraints);
   return { ...context, question, constraints };
 }
 
 interface Explained {
-  readonly reason: Reason;
-  readonly told: Told;
+  readonly reason: ExplainReason;
+  readonly told: ReasonMessageContext;
 }
 
 class Report {
-  readonly #inquiry: Inquiry;
-  readonly #survey: Survey;
+  readonly #context: ExplainQueryContext;
+  readonly #scan: ExplainScan;
 
   /** The scan must be complete. */
-  constructor(inquiry: Inquiry, survey: Survey) {
-    this.#inquiry = inquiry;
-    this.#survey = survey;
+  constructor(queryContext: ExplainQueryContext, scan: ExplainScan) {
+    this.#context = queryContext;
+    this.#scan = scan;
   }
 
-  answer(): Answer {
-    const { question } = this.#inquiry;
-    const { looks, byFramework } = this.#survey;
+  answer(): ExplainResult {
+    const { question } = this.#context;
+    const { looks, byFramework } = this.#scan;
     const explained = this.#reasons();
     const first = present(explained[0], 'every agent counts under some reason, and no agent is one');
-    const step = firstStepOf(first.told, question);
+    const step = recommendedStepFor(first.told, question);
     const [next] = first.reason.behind;
-    const isFree = ({ codes }: Look) => codes[0] === 'AVAILABLE' || codes[0] === 'DRF_ORDER';
+    const isFree = ({ codes }: AgentEvaluation) => codes[0] === 'AVAILABLE' || codes[0] === 'DRF_ORDER';
     const available = looks.filter(isFree).length;
     return {
       summary: this.#summaryOf(first, explained.slice(1)),
       firstStep: next === undefined ? step.text : `${step.text} Behind that: ${next}.`,
       commands: step.commands,
       reasons: explained.map(({ reason }) => reason),
-      findings: this.#survey.nearest().map((look) => this.#findingOf(look)),
+      findings: this.#scan.nearest().map((evaluation) => this.#entryOf(evaluation)),
       agents: byFramework ? Math.min(1, looks.length) : looks.length,
       available: byFramework ? Math.min(1, available) : available,
     };
   }
 
   #reasons(): readonly Explained[] {
-    const groups = this.#survey.groups();
+    const groups = this.#scan.groups();
     const general = this.#generalDetails().map((detail) => {
       const group = groups.get(detail.code) ?? [];
       groups.delete(detail.code);
-      return this.#reasonOf(detail, group, group.length === 0 ? undefined : this.#survey.bestOf(group));
+      return this.#reasonOf(detail, group, group.length === 0 ? undefined : this.#scan.bestOf(group));
     });
     const particular = Array.from(groups, ([code, group]) => {
-      const best = this.#survey.bestOf(group);
-      return { best, ...this.#reasonOf(this.#survey.detailOf(code, best), group, best) };
+      const best = this.#scan.bestOf(group);
+      return { best, ...this.#reasonOf(this.#scan.detailOf(code, best), group, best) };
     });
     particular.sort((a, b) => a.best.distance - b.best.distance || b.reason.agents - a.reason.agents);
-    return [...general, ...particular, ...this.#asideDetails().map((detail) => this.#reasonOf(detail, [], undefined))];
+    return [...general, ...particular, ...this.#blockedRoleDetails().map((detail) => this.#reasonOf(detail, [], undefined))];
   }
 
   /** Returns the reasons that apply regardless of the agent, most important first. */
-  #generalDetails(): readonly Detail[] {
-    const { question, isPaused } = this.#inquiry;
-    const { looks, clients, byFramework } = this.#survey;
-    const details: Detail[] = [];
+  #generalDetails(): readonly ReasonDetail[] {
+    const { question, isPaused } = this.#context;
+    const { looks, clients, byFramework } = this.#scan;
+    const details: ReasonDetail[] = [];
     if (clients.length === 0 && !byFramework) details.push(this.#noClients());
-    if (clients.length > 0 && !clients.some((client) => this.#survey.isOpen(client)) && !byFramework)
+    if (clients.length > 0 && !clients.some((client) => this.#scan.isOpen(client)) && !byFramework)
       for (const code of CLIENT_CODES) {
-        const client = clients.find((candidate) => this.#survey.clientObstacle(candidate) === code);
-        if (client !== undefined) details.push(this.#survey.clientDetail(code, client));
+        const client = clients.find((candidate) => this.#scan.clientBlocker(candidate) === code);
+        if (client !== undefined) details.push(this.#scan.clientDetail(code, client));
       }
     if (isPaused) details.push({ code: 'PAUSED' });
     if (looks.length === 0 && question.agentId === undefined) details.push({ code: 'NO_AGENTS' });
@@ -116,32 +116,32 @@ class Report {
   }
 
   /** Returns reasons for the framework's blocked roles, if it has other roles that can receive offers. */
-  #asideDetails(): readonly Detail[] {
-    const { clients } = this.#survey;
-    if (this.#inquiry.question.frameworkId === undefined || !clients.some((client) => this.#survey.isOpen(client)))
+  #blockedRoleDetails(): readonly ReasonDetail[] {
+    const { clients } = this.#scan;
+    if (this.#context.question.frameworkId === undefined || !clients.some((client) => this.#scan.isOpen(client)))
       return [];
     return clients
       .flatMap((client) => {
-        const code = this.#survey.clientObstacle(client);
-        return code === undefined ? [] : [this.#survey.clientDetail(code, client)];
+        const code = this.#scan.clientBlocker(client);
+        return code === undefined ? [] : [this.#scan.clientDetail(code, client)];
       })
-      .slice(0, MAX_ASIDE);
+      .slice(0, MAX_BLOCKED_ROLES);
   }
 
-  #noClients(): Detail {
-    const { question, facts } = this.#inquiry;
+  #noClients(): ReasonDetail {
+    const { question, facts } = this.#context;
     const state = question.frameworkId === undefined ? undefined : facts.findFrameworkState(question.frameworkId);
     // A connected framework without a client is one that is not subscribed to the role.
-    const isAway = state !== undefined && state.state !== 'ACTIVE';
+    const isInactive = state !== undefined && state.state !== 'ACTIVE';
     return {
       code: 'NOT_SUBSCRIBED',
       role: question.role,
-      ...(isAway ? { state: state.state, sinceUnixMs: state.sinceUnixMs } : {}),
+      ...(isInactive ? { state: state.state, sinceUnixMs: state.sinceUnixMs } : {}),
     };
   }
 
-  #reasonOf(detail: Detail, group: readonly Look[], best: Look | undefined): Explained {
-    const { byFramework } = this.#survey;
+  #reasonOf(detail: ReasonDetail, group: readonly AgentEvaluation[], best: AgentEvaluation | undefined): Explained {
+    const { byFramework } = this.#scan;
     const agent = best?.pair?.agent;
     const reason = {
       ...withoutIdentity(detail),
@@ -151,71 +151,71 @@ class Report {
         : undefined,
       bestAgentId: agent?.id ?? best?.absent?.id,
       bestHostname: agent?.info.hostname ?? best?.absent?.hostname,
-      bestAvailable: best?.pair === undefined ? undefined : visibleIn(this.#inquiry, best.pair),
+      bestAvailable: best?.pair === undefined ? undefined : visibleFreeResources(this.#context, best.pair),
       behind: best?.codes.slice(1) ?? [],
     };
-    const told = this.#toldOf(detail, group.length, best);
-    return { reason: { ...reason, message: sentenceOf(told) }, told };
+    const told = this.#messageContextOf(detail, group.length, best);
+    return { reason: { ...reason, message: formatReason(told) }, told };
   }
 
-  #toldOf(detail: Detail, count: number, look: Look | undefined): Told {
-    const { byFramework } = this.#survey;
-    const agent = look?.pair?.agent;
+  #messageContextOf(detail: ReasonDetail, count: number, evaluation: AgentEvaluation | undefined): ReasonMessageContext {
+    const { byFramework } = this.#scan;
+    const agent = evaluation?.pair?.agent;
     return {
       detail,
       agents: count,
       frameworks: byFramework ? count : undefined,
       isSingle: count <= 1 || byFramework,
-      best: agent?.info.hostname ?? look?.absent?.hostname ?? look?.absent?.id ?? 'an agent',
-      nowUnixMs: this.#inquiry.now.unixMs,
-      ...this.#whoIs(byFramework ? look?.pair?.client : undefined),
+      best: agent?.info.hostname ?? evaluation?.absent?.hostname ?? evaluation?.absent?.id ?? 'an agent',
+      nowUnixMs: this.#context.now.unixMs,
+      ...this.#subjectName(byFramework ? evaluation?.pair?.client : undefined),
     };
   }
 
   /** Returns the display name and id of the queried framework or role. */
-  #whoIs(client?: Client): Pick<Told, 'who' | 'frameworkId'> {
-    const { question, facts } = this.#inquiry;
+  #subjectName(client?: AllocatorClient): Pick<ReasonMessageContext, 'who' | 'frameworkId'> {
+    const { question, facts } = this.#context;
     const frameworkId = client?.frameworkId ?? question.frameworkId;
     if (frameworkId !== undefined && frameworkId !== '')
       return { who: facts.findFrameworkName(frameworkId) ?? frameworkId, frameworkId };
     return { who: question.role === undefined ? 'the framework' : `role ${question.role}`, frameworkId: undefined };
   }
 
-  #findingOf(look: Look): Finding {
-    const { byFramework } = this.#survey;
-    const { pair, absent, codes } = look;
+  #entryOf(evaluation: AgentEvaluation): ExplainEntry {
+    const { byFramework } = this.#scan;
+    const { pair, absent, codes } = evaluation;
     const [code = 'AVAILABLE', ...behind] = codes;
     const client = byFramework && pair !== undefined && pair.client.slot >= 0 ? pair.client : undefined;
     return {
-      agentId: pair?.agent.id ?? absent?.id ?? look.agent?.id ?? '',
-      hostname: pair?.agent.info.hostname ?? absent?.hostname ?? look.agent?.info.hostname,
+      agentId: pair?.agent.id ?? absent?.id ?? evaluation.agent?.id ?? '',
+      hostname: pair?.agent.info.hostname ?? absent?.hostname ?? evaluation.agent?.info.hostname,
       frameworkId: client?.frameworkId,
-      frameworkName: client === undefined ? undefined : this.#inquiry.facts.findFrameworkName(client.frameworkId),
+      frameworkName: client === undefined ? undefined : this.#context.facts.findFrameworkName(client.frameworkId),
       role: client?.role.path,
       code,
-      message: sentenceOf(this.#toldOf(this.#survey.detailOf(code, look), 1, look)),
+      message: formatReason(this.#messageContextOf(this.#scan.detailOf(code, evaluation), 1, evaluation)),
       behind,
     };
   }
 
   /** Builds the one-sentence summary: the request, the main reason, and agent counts for the other reasons. */
   #summaryOf({ reason, told }: Explained, others: readonly Explained[]): string {
-    const { byFramework, looks } = this.#survey;
+    const { byFramework, looks } = this.#scan;
     const counted = others.filter((other) => other.reason.agents > 0 && !byFramework);
-    const rest = counted.map(({ reason: { code, agents } }) => `${agents} ${SHORT_WORDS[code] ?? code}`);
+    const rest = counted.map(({ reason: { code, agents } }) => `${agents} ${REASON_LABELS[code] ?? code}`);
     const of = rest.length === 0 ? '' : ` (of ${formatCounted(looks.length, 'agent')} also ${rest.join(', ')})`;
-    return `${opened(`${this.#subject(reason)}${reason.message}`, told)}${of}.`;
+    return `${capitalizeSentence(`${this.#subject(reason)}${reason.message}`, told)}${of}.`;
   }
 
-  #subject({ code }: Reason): string {
-    const { wanted } = this.#inquiry.question;
+  #subject({ code }: ExplainReason): string {
+    const { wanted } = this.#context.question;
     if (wanted.isEmpty) return '';
     return `${code === 'AVAILABLE' ? 'an' : 'no'} offer of ${amountsText(wanted)}: `;
   }
 }
 
 /** Strips an absent agent's id and hostname, which are reported in other fields. */
-function withoutIdentity(detail: Detail & { readonly id?: string; readonly hostname?: string | undefined }): Detail {
+function withoutIdentity(detail: ReasonDetail & { readonly id?: string; readonly hostname?: string | undefined }): ReasonDetail {
   const { id: _id, hostname: _hostname, ...rest } = detail;
   return rest;
 }

@@ -2,29 +2,29 @@
  * Computes the order in which clients receive offers (docs/protocol.md#fair-shares) from the current shares. It does
  * not use the sorters, because starting a pass would reorder them or consume random numbers. Pure.
  */
-import type { Client } from '../allocator/allocator-state.js';
+import type { AllocatorClient } from '../allocator/allocator-state.js';
 import type { RoleNode } from '../allocator/role-tree.js';
 import type { OrderKeys } from '../allocator/share-table.js';
-import type { Standing } from './answer.js';
+import type { ShareRank } from './answer.js';
 import type { ExplainContext } from './context.js';
 
-interface Rung {
+interface OrderLevel {
   readonly keys: OrderKeys;
   readonly role: RoleNode | undefined;
   readonly weight: number;
 }
 
 /** The clients ahead of a given client: the first `count` elements of `order`. */
-interface Before {
-  readonly order: readonly Client[];
+interface ClientsAhead {
+  readonly order: readonly AllocatorClient[];
   readonly count: number;
 }
 
-export class ServingOrder {
-  #order: readonly Client[] | undefined;
-  readonly #placeOf = new Map<Client, number>();
+export class FairShareOrder {
+  #order: readonly AllocatorClient[] | undefined;
+  readonly #positionOf = new Map<AllocatorClient, number>();
   /** Cache for `before`, which is called for every agent. */
-  readonly #before = new Map<Client, Before>();
+  readonly #before = new Map<AllocatorClient, ClientsAhead>();
 
   constructor(private readonly context: ExplainContext) {}
 
@@ -34,7 +34,7 @@ export class ServingOrder {
   }
 
   /** Returns the active clients ahead of `client`, in order. With a random sorter, returns all other active clients. */
-  before(client: Client): Before {
+  before(client: AllocatorClient): ClientsAhead {
     const known = this.#before.get(client);
     if (known !== undefined) return known;
     const before = this.#findBefore(client);
@@ -42,59 +42,59 @@ export class ServingOrder {
     return before;
   }
 
-  #findBefore(client: Client): Before {
+  #findBefore(client: AllocatorClient): ClientsAhead {
     if (this.#order === undefined) {
       this.#order = this.#sorted();
-      for (const [place, one] of this.#order.entries()) this.#placeOf.set(one, place);
+      for (const [position, one] of this.#order.entries()) this.#positionOf.set(one, position);
     }
     const order = this.#order;
-    const place = this.#placeOf.get(client);
-    if (place !== undefined && !this.isDrawn) return { order, count: place };
+    const position = this.#positionOf.get(client);
+    if (position !== undefined && !this.isDrawn) return { order, count: position };
     const others = order.filter((other) => other !== client && (this.isDrawn || this.#compare(other, client) < 0));
     return { order: others, count: others.length };
   }
 
   /** Returns the ranks of two clients at the level of the role tree where their paths diverge. */
-  compared(client: Client, other: Client): { readonly own: Standing; readonly other: Standing } {
-    const own = this.#rungs(client);
-    const others = this.#rungs(other);
+  compared(client: AllocatorClient, other: AllocatorClient): { readonly own: ShareRank; readonly other: ShareRank } {
+    const own = this.#levels(client);
+    const others = this.#levels(other);
     let at = 0;
     while (at + 1 < Math.min(own.length, others.length) && own[at]?.keys.path === others[at]?.keys.path) at++;
-    return { own: this.#standing(client, own[at]), other: this.#standing(other, others[at]) };
+    return { own: this.#rank(client, own[at]), other: this.#rank(other, others[at]) };
   }
 
-  #standing({ frameworkId }: Client, rung: Rung | undefined): Standing {
-    const weight = rung?.weight ?? 1;
+  #rank({ frameworkId }: AllocatorClient, level: OrderLevel | undefined): ShareRank {
+    const weight = level?.weight ?? 1;
     return {
-      role: rung?.role?.path,
+      role: level?.role?.path,
       frameworkId,
       frameworkName: this.context.facts.findFrameworkName(frameworkId),
-      share: (rung?.keys.share ?? 0) * weight,
+      share: (level?.keys.share ?? 0) * weight,
       weight,
     };
   }
 
-  #sorted(): readonly Client[] {
-    const active = this.context.ledger.clients.filter((client) => client?.active === true) as Client[];
-    const rungsOf = new Map(active.map((client) => [client, this.#rungs(client)]));
-    return active.sort((a, b) => compareRungs(rungsOf.get(a) ?? [], rungsOf.get(b) ?? []));
+  #sorted(): readonly AllocatorClient[] {
+    const active = this.context.ledger.clients.filter((client) => client?.active === true) as AllocatorClient[];
+    const levelsOf = new Map(active.map((client) => [client, this.#levels(client)]));
+    return active.sort((a, b) => compareLevels(levelsOf.get(a) ?? [], levelsOf.get(b) ?? []));
   }
 
-  #compare(a: Client, b: Client): number {
-    return compareRungs(this.#rungs(a), this.#rungs(b));
+  #compare(a: AllocatorClient, b: AllocatorClient): number {
+    return compareLevels(this.#levels(a), this.#levels(b));
   }
 
   /** Returns the client's sort keys at each level, from its top-level role down to the framework. */
-  #rungs(client: Client): readonly Rung[] {
+  #levels(client: AllocatorClient): readonly OrderLevel[] {
     const { tree } = this.context.ledger;
     const path: RoleNode[] = [];
     for (let at: RoleNode | undefined = client.role; at?.parent !== undefined; at = at.parent) path.unshift(at);
-    const rungs = path.map((role): Rung => ({ keys: keysOf(tree, role, false), role, weight: role.weight }));
+    const levels = path.map((role): OrderLevel => ({ keys: keysOf(tree, role, false), role, weight: role.weight }));
     // A role's own frameworks compete with its child roles as one child of weight 1.
     if (client.role.activeChildren > 0)
-      rungs.push({ keys: keysOf(tree, client.role, true), role: client.role, weight: 1 });
+      levels.push({ keys: keysOf(tree, client.role, true), role: client.role, weight: 1 });
     const keys = client.slot < 0 ? newcomer(client.frameworkId) : this.context.ledger.orderKeysOf(client);
-    return [...rungs, { keys, role: undefined, weight: 1 }];
+    return [...levels, { keys, role: undefined, weight: 1 }];
   }
 }
 
@@ -107,7 +107,7 @@ function newcomer(path: string): OrderKeys {
   return { share: 0, count: 0, path };
 }
 
-function compareRungs(left: readonly Rung[], right: readonly Rung[]): number {
+function compareLevels(left: readonly OrderLevel[], right: readonly OrderLevel[]): number {
   for (let at = 0; at < Math.min(left.length, right.length); at++) {
     const [a, b] = [left[at]?.keys, right[at]?.keys];
     if (a === undefined || b === undefined || a.path === b.path) continue;

@@ -5,15 +5,15 @@
  * in between, `renewed` refreshes the result. Pure and read-only.
  */
 import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
-import { type AgentState, Client } from '../allocator/allocator-state.js';
+import { type AgentState, AllocatorClient } from '../allocator/allocator-state.js';
 import { Resources } from '../resources/resources.js';
 import { isStrictSubroleOf } from '../resources/roles.js';
-import type { AbsentAgent, Code, Detail } from './answer.js';
-import { type Inquiry, type Pair, wishOf } from './context.js';
-import { detailOf } from './detail.js';
-import { obstaclesOf, visibleIn } from './obstacles.js';
-import { ServingOrder } from './serving-order.js';
-import { fitOf } from './wish.js';
+import type { AbsentAgent, ExplainCode, ReasonDetail } from './answer.js';
+import { type ExplainQueryContext, type AgentClientPair, resourceRequestOf } from './context.js';
+import { reasonDetailOf } from './detail.js';
+import { blockingReasonsOf, visibleFreeResources } from './obstacles.js';
+import { FairShareOrder } from './serving-order.js';
+import { requestFit } from './wish.js';
 
 const DEFAULT_LISTED = 20;
 /** Budget of agent-client pairs per query, roughly 100 ms of work. */
@@ -27,12 +27,12 @@ const MAX_RENEWED_PAIRS = 5_000;
 const MAX_ROUNDS = 8;
 
 /** Reasons that block all offers to a framework, most important first. */
-export const CLIENT_CODES: readonly Code[] = ['NOT_SUBSCRIBED', 'BACKPRESSURE', 'OFFER_LIMIT', 'SUPPRESSED'];
+export const CLIENT_CODES: readonly ExplainCode[] = ['NOT_SUBSCRIBED', 'BACKPRESSURE', 'OFFER_LIMIT', 'SUPPRESSED'];
 
 /**
  * How far each reason puts an agent from an offer. Transient reasons score low; those that need an operator score high.
  */
-const DISTANCE: Readonly<Record<Code, number>> = {
+const DISTANCE: Readonly<Record<ExplainCode, number>> = {
   AVAILABLE: 0,
   DRF_ORDER: 1,
   FILTERED: 2,
@@ -66,12 +66,12 @@ const DISTANCE: Readonly<Record<Code, number>> = {
  * The evaluation of one agent for the client that is closest to an offer there. `pair` is undefined if the allocator
  * does not know the agent or there is no client.
  */
-export interface Look {
-  readonly pair: Pair | undefined;
+export interface AgentEvaluation {
+  readonly pair: AgentClientPair | undefined;
   /** Set instead of `pair` if the agent is known but there is no client to evaluate. */
   readonly agent?: AgentState | undefined;
   readonly absent?: AbsentAgent | undefined;
-  readonly codes: readonly Code[];
+  readonly codes: readonly ExplainCode[];
   readonly distance: number;
   /** True if the budget ran out, so the fair-share order was not checked. */
   readonly isCoarse?: boolean | undefined;
@@ -88,29 +88,29 @@ const ALL_CAPABILITIES = (
   ] as const
 ).map((type) => ({ type }));
 
-export class Survey {
+export class ExplainScan {
   /** The clients that the query covers, active or not. */
-  readonly clients: readonly Client[];
-  looks: Look[] = [];
+  readonly clients: readonly AllocatorClient[];
+  looks: AgentEvaluation[] = [];
   /** True if the query names only an agent, so results are counted per framework. */
   readonly byFramework: boolean;
-  readonly #inquiry: Inquiry;
+  readonly #query: ExplainQueryContext;
   /** The context for evaluating competing clients, which may accept any offer. */
-  readonly #ofOthers: Inquiry;
-  readonly #order: ServingOrder;
+  readonly #competitorQuery: ExplainQueryContext;
+  readonly #order: FairShareOrder;
   /** Cached tie-break scores of the evaluations that may be the best for their code. */
-  #worths = new Map<Look, number>();
-  readonly #leastDistance = new Map<Code, number>();
+  #scores = new Map<AgentEvaluation, number>();
+  readonly #leastDistance = new Map<ExplainCode, number>();
   #pairsLeft = MAX_PAIRS;
 
   /** Prepares the scan. `visit` runs it. */
-  constructor(inquiry: Inquiry) {
-    const { frameworkId, role, agentId } = inquiry.question;
-    this.#inquiry = inquiry;
-    this.#ofOthers = { ...inquiry, constraints: undefined, question: { wanted: Resources.empty } };
-    this.#order = new ServingOrder(inquiry);
+  constructor(query: ExplainQueryContext) {
+    const { frameworkId, role, agentId } = query.question;
+    this.#query = query;
+    this.#competitorQuery = { ...query, constraints: undefined, question: { wanted: Resources.empty } };
+    this.#order = new FairShareOrder(query);
     this.byFramework = agentId !== undefined && frameworkId === undefined && role === undefined;
-    this.clients = this.#clientsMeant();
+    this.clients = this.#matchingClients();
   }
 
   /** Evaluates all agents, yielding after every few pairs and after each absent agent. */
@@ -120,7 +120,7 @@ export class Survey {
       if (!this.byFramework) this.#add(yield* this.#visitAgent(considered, agent));
       else for (const client of considered) this.#add(yield* this.#visitAgent([client], agent));
     }
-    const { facts, question } = this.#inquiry;
+    const { facts, question } = this.#query;
     for (const absent of facts.absentAgents()) {
       if (question.agentId === undefined || question.agentId === absent.id)
         this.#add({ pair: undefined, absent, codes: [absent.code], distance: DISTANCE[absent.code] });
@@ -139,23 +139,23 @@ export class Survey {
    * until all of them are current, and removed agents are dropped. Other entries keep their earlier result. Once the
    * budget runs out, an agent is re-evaluated only for its previous best client.
    */
-  renewed(inquiry: Inquiry): Survey {
-    const next = new Survey(inquiry);
+  renewed(query: ExplainQueryContext): ExplainScan {
+    const next = new ExplainScan(query);
     next.#pairsLeft = MAX_RENEWED_PAIRS;
     next.#takeOver(this);
     // The queried agent was removed, so it may now be among the absent agents.
-    if (next.looks.length === 0 && inquiry.question.agentId !== undefined) return next.visitAll();
-    next.#lookAgain();
+    if (next.looks.length === 0 && query.question.agentId !== undefined) return next.visitAll();
+    next.#refreshReported();
     return next;
   }
 
   /** Copies the evaluations of agents that still exist, and re-evaluates those whose client was removed. */
-  #takeOver(former: Survey): void {
-    const { ledger } = this.#inquiry;
+  #takeOver(former: ExplainScan): void {
+    const { ledger } = this.#query;
     const considered = this.#considered();
-    this.#worths = former.#worths;
-    for (const look of former.looks) {
-      const { pair, absent, agent = pair?.agent } = look;
+    this.#scores = former.#scores;
+    for (const evaluation of former.looks) {
+      const { pair, absent, agent = pair?.agent } = evaluation;
       const isGone =
         absent === undefined
           ? agent === undefined || ledger.agents[agent.slot] !== agent
@@ -164,56 +164,56 @@ export class Survey {
       const isWhole =
         agent === undefined ||
         (pair !== undefined && (pair.client.slot < 0 || ledger.clients[pair.client.slot] === pair.client));
-      if (isWhole) this.looks.push(look);
-      else if (!this.byFramework) this.looks.push(this.#look(considered, agent));
+      if (isWhole) this.looks.push(evaluation);
+      else if (!this.byFramework) this.looks.push(this.#evaluate(considered, agent));
     }
   }
 
-  #lookAgain(): void {
+  #refreshReported(): void {
     const considered = this.#considered();
-    const fresh = new Set<Look>();
+    const fresh = new Set<AgentEvaluation>();
     for (let round = 0; ; round++) {
-      const told = round < MAX_ROUNDS ? this.#told() : this.looks;
-      const stale = new Set(told.filter((look) => !fresh.has(look)));
+      const reported = round < MAX_ROUNDS ? this.#reported() : this.looks;
+      const stale = new Set(reported.filter((evaluation) => !fresh.has(evaluation)));
       if (stale.size === 0) return;
-      this.looks = this.looks.map((look) => {
-        if (!stale.has(look)) return look;
-        const again = this.#again(look, considered);
+      this.looks = this.looks.map((evaluation) => {
+        if (!stale.has(evaluation)) return evaluation;
+        const again = this.#reevaluate(evaluation, considered);
         fresh.add(again);
         return again;
       });
     }
   }
 
-  #again(look: Look, considered: readonly Client[]): Look {
-    const { pair, agent = pair?.agent } = look;
-    if (agent === undefined) return look;
-    const staysWithOne = pair !== undefined && (this.byFramework || look.isCoarse === true || this.#pairsLeft <= 0);
-    const again = this.#look(staysWithOne ? [pair.client] : considered, agent, look.isCoarse);
+  #reevaluate(evaluation: AgentEvaluation, considered: readonly AllocatorClient[]): AgentEvaluation {
+    const { pair, agent = pair?.agent } = evaluation;
+    if (agent === undefined) return evaluation;
+    const staysWithOne = pair !== undefined && (this.byFramework || evaluation.isCoarse === true || this.#pairsLeft <= 0);
+    const again = this.#evaluate(staysWithOne ? [pair.client] : considered, agent, evaluation.isCoarse);
     // No budget remains to check the fair-share order, so keep the earlier result.
-    const isUnsure = again.codes[0] === 'AVAILABLE' && again.isCoarse === true && look.isCoarse !== true;
-    return isUnsure && look.codes[0] === 'DRF_ORDER' ? { ...again, codes: look.codes, distance: look.distance } : again;
+    const isUnsure = again.codes[0] === 'AVAILABLE' && again.isCoarse === true && evaluation.isCoarse !== true;
+    return isUnsure && evaluation.codes[0] === 'DRF_ORDER' ? { ...again, codes: evaluation.codes, distance: evaluation.distance } : again;
   }
 
   /** Returns the evaluations that the result reports in detail rather than only counts. */
-  #told(): readonly Look[] {
-    const bests = new Map<Code, Look>();
-    for (const look of this.looks) {
-      const code = look.codes[0] ?? 'AVAILABLE';
+  #reported(): readonly AgentEvaluation[] {
+    const bests = new Map<ExplainCode, AgentEvaluation>();
+    for (const evaluation of this.looks) {
+      const code = evaluation.codes[0] ?? 'AVAILABLE';
       const best = bests.get(code);
-      if (best === undefined || this.#isBetter(look, best)) bests.set(code, look);
+      if (best === undefined || this.#isBetter(evaluation, best)) bests.set(code, evaluation);
     }
     return [...this.nearest(), ...bests.values()];
   }
 
   /** Groups the evaluations by their first blocking reason. */
-  groups(): Map<Code, Look[]> {
-    const groups = new Map<Code, Look[]>();
-    for (const look of this.looks) {
-      const code = look.codes[0] ?? 'AVAILABLE';
+  groups(): Map<ExplainCode, AgentEvaluation[]> {
+    const groups = new Map<ExplainCode, AgentEvaluation[]>();
+    for (const evaluation of this.looks) {
+      const code = evaluation.codes[0] ?? 'AVAILABLE';
       const group = groups.get(code);
-      if (group === undefined) groups.set(code, [look]);
-      else group.push(look);
+      if (group === undefined) groups.set(code, [evaluation]);
+      else group.push(evaluation);
     }
     return groups;
   }
@@ -222,60 +222,60 @@ export class Survey {
    * Returns the evaluations to list, closest to an offer first. There are few distinct distances, so bucketing beats
    * sorting.
    */
-  nearest(): readonly Look[] {
-    const wanted = this.#inquiry.question.listed ?? DEFAULT_LISTED;
-    const byDistance = new Map<number, Look[]>();
-    for (const look of this.looks) {
-      const equals = byDistance.get(look.distance);
-      if (equals === undefined) byDistance.set(look.distance, [look]);
-      else if (equals.length < wanted) equals.push(look);
+  nearest(): readonly AgentEvaluation[] {
+    const wanted = this.#query.question.listed ?? DEFAULT_LISTED;
+    const byDistance = new Map<number, AgentEvaluation[]>();
+    for (const evaluation of this.looks) {
+      const equals = byDistance.get(evaluation.distance);
+      if (equals === undefined) byDistance.set(evaluation.distance, [evaluation]);
+      else if (equals.length < wanted) equals.push(evaluation);
     }
     const distances = [...byDistance.keys()].sort((a, b) => a - b);
     return distances.flatMap((distance) => byDistance.get(distance) ?? []).slice(0, wanted);
   }
 
-  #add(look: Look): void {
-    this.looks.push(look);
-    const [code = 'AVAILABLE'] = look.codes;
-    if (look.distance > (this.#leastDistance.get(code) ?? Number.POSITIVE_INFINITY)) return;
-    this.#leastDistance.set(code, look.distance);
-    this.#worth(look);
+  #add(evaluation: AgentEvaluation): void {
+    this.looks.push(evaluation);
+    const [code = 'AVAILABLE'] = evaluation.codes;
+    if (evaluation.distance > (this.#leastDistance.get(code) ?? Number.POSITIVE_INFINITY)) return;
+    this.#leastDistance.set(code, evaluation.distance);
+    this.#score(evaluation);
   }
 
   /** Returns the clients to evaluate: those that can receive offers, otherwise the active ones, otherwise all. */
-  #considered(): readonly Client[] {
+  #considered(): readonly AllocatorClient[] {
     const open = this.clients.filter((client) => this.isOpen(client));
     const active = open.length > 0 ? open : this.clients.filter((client) => client.active);
     const considered = active.length > 0 ? active : this.clients;
-    return this.byFramework && considered.length === 0 ? [this.#newcomer(DEFAULT_ROLE)] : considered;
+    return this.byFramework && considered.length === 0 ? [this.#hypotheticalClient(DEFAULT_ROLE)] : considered;
   }
 
   /**
    * Returns the clients that match the query. A resource request without a matching framework gets a hypothetical
    * client.
    */
-  #clientsMeant(): readonly Client[] {
-    const { ledger, question } = this.#inquiry;
+  #matchingClients(): readonly AllocatorClient[] {
+    const { ledger, question } = this.#query;
     const { frameworkId, role, agentId, wanted } = question;
-    const isMeant = (client: Client): boolean =>
+    const isMeant = (client: AllocatorClient): boolean =>
       (frameworkId === undefined || client.frameworkId === frameworkId) &&
       (role === undefined || client.role.path === role || isStrictSubroleOf(client.role.path, role)) &&
       ledger.frameworks.get(client.frameworkId)?.roles.has(client.role.path) === true;
     const isForAnybody = frameworkId === undefined && !wanted.isEmpty;
     if (isForAnybody || (role === undefined && frameworkId === undefined && agentId === undefined)) {
       const ofRole = role === undefined ? [] : this.#known().filter((client) => isMeant(client) && client.active);
-      return ofRole.length > 0 ? ofRole : [this.#newcomer(role ?? DEFAULT_ROLE)];
+      return ofRole.length > 0 ? ofRole : [this.#hypotheticalClient(role ?? DEFAULT_ROLE)];
     }
     return this.#known().filter(isMeant);
   }
 
-  #known(): readonly Client[] {
-    return this.#inquiry.ledger.clients.filter((client): client is Client => client !== undefined);
+  #known(): readonly AllocatorClient[] {
+    return this.#query.ledger.clients.filter((client): client is AllocatorClient => client !== undefined);
   }
 
   /** Creates a hypothetical client with all capabilities and no allocations. */
-  #newcomer(role: string): Client {
-    const client = new Client(-1, '', this.#inquiry.ledger.tree.imagine(role));
+  #hypotheticalClient(role: string): AllocatorClient {
+    const client = new AllocatorClient(-1, '', this.#query.ledger.tree.findOrHypothetical(role));
     client.describe({
       id: '',
       info: { user: '', name: '', roles: [role], capabilities: ALL_CAPABILITIES },
@@ -291,7 +291,7 @@ export class Survey {
   }
 
   #agents(): readonly AgentState[] {
-    const { ledger, question } = this.#inquiry;
+    const { ledger, question } = this.#query;
     if (question.agentId !== undefined) {
       const agent = ledger.agentOfId.get(question.agentId);
       return agent === undefined ? [] : [agent];
@@ -300,7 +300,7 @@ export class Survey {
   }
 
   /** Evaluates one agent without yielding. */
-  #look(clients: readonly Client[], agent: AgentState, isCoarse = false): Look {
+  #evaluate(clients: readonly AllocatorClient[], agent: AgentState, isCoarse = false): AgentEvaluation {
     const pairsLeft = this.#pairsLeft;
     if (isCoarse) this.#pairsLeft = 0;
     const visit = this.#visitAgent(clients, agent);
@@ -313,15 +313,15 @@ export class Survey {
   /**
    * Evaluates an agent for the client closest to an offer, or only for the first client once the budget has run out.
    */
-  *#visitAgent(clients: readonly Client[], agent: AgentState): Generator<undefined, Look> {
-    let nearest: Look | undefined;
+  *#visitAgent(clients: readonly AllocatorClient[], agent: AgentState): Generator<undefined, AgentEvaluation> {
+    let nearest: AgentEvaluation | undefined;
     for (const client of clients) {
       yield;
       // Stop if the agent was removed. Constraint results are cached by slot and would wrongly apply to the slot's next
       // agent.
-      if (this.#inquiry.ledger.agents[agent.slot] !== agent) break;
+      if (this.#query.ledger.agents[agent.slot] !== agent) break;
       if (nearest !== undefined && this.#pairsLeft <= 0) break;
-      if (client.slot >= 0 && this.#inquiry.ledger.clients[client.slot] !== client) continue;
+      if (client.slot >= 0 && this.#query.ledger.clients[client.slot] !== client) continue;
       this.#pairsLeft--;
       const pair = { agent, client };
       const codes = this.#codesOf(pair);
@@ -333,25 +333,25 @@ export class Survey {
     return nearest ?? { pair: undefined, agent, codes: ['NOT_SUBSCRIBED'], distance: DISTANCE.NOT_SUBSCRIBED };
   }
 
-  #codesOf(pair: Pair): readonly Code[] {
-    const codes = obstaclesOf(this.#inquiry, pair, wishOf(this.#inquiry, pair.client));
+  #codesOf(pair: AgentClientPair): readonly ExplainCode[] {
+    const codes = blockingReasonsOf(this.#query, pair, resourceRequestOf(this.#query, pair.client));
     if (codes.length > 0) return codes;
-    const ofClient = this.clientObstacle(pair.client);
+    const ofClient = this.clientBlocker(pair.client);
     if (ofClient !== undefined) return [ofClient];
-    if (this.#inquiry.isPaused) return ['PAUSED'];
-    return this.#rivals(pair, 1).length > 0 ? ['DRF_ORDER'] : ['AVAILABLE'];
+    if (this.#query.isPaused) return ['PAUSED'];
+    return this.#competitors(pair, 1).length > 0 ? ['DRF_ORDER'] : ['AVAILABLE'];
   }
 
   /** Whether the client is active and below its offer limit. */
-  isOpen({ slot, active }: Client): boolean {
-    return slot < 0 ? active : this.#inquiry.ledger.isOpen(slot);
+  isOpen({ slot, active }: AllocatorClient): boolean {
+    return slot < 0 ? active : this.#query.ledger.isOpen(slot);
   }
 
   /** Returns the reason that blocks all offers to the client, if any. */
-  clientObstacle({ frameworkId, role, active, slot }: Client): Code | undefined {
+  clientBlocker({ frameworkId, role, active, slot }: AllocatorClient): ExplainCode | undefined {
     if (slot < 0) return this.byFramework ? 'NOT_SUBSCRIBED' : undefined;
-    if (active) return this.#inquiry.ledger.isOpen(slot) ? undefined : 'OFFER_LIMIT';
-    const framework = this.#inquiry.ledger.frameworks.get(frameworkId);
+    if (active) return this.#query.ledger.isOpen(slot) ? undefined : 'OFFER_LIMIT';
+    const framework = this.#query.ledger.frameworks.get(frameworkId);
     if (framework?.active !== true) return 'NOT_SUBSCRIBED';
     if (framework.backPressure) return 'BACKPRESSURE';
     return framework.suppressedRoles.has(role.path) ? 'SUPPRESSED' : 'NOT_SUBSCRIBED';
@@ -361,28 +361,28 @@ export class Survey {
    * Returns up to `limit` clients that come earlier in the fair-share order and would be offered the agent's free
    * resources.
    */
-  #rivals({ agent, client }: Pair, limit: number): readonly Client[] {
-    const rivals: Client[] = [];
+  #competitors({ agent, client }: AgentClientPair, limit: number): readonly AllocatorClient[] {
+    const competitors: AllocatorClient[] = [];
     const { order, count } = this.#order.before(client);
     for (let at = 0; at < count; at++) {
-      const other = order[at] as Client;
-      if (rivals.length >= limit || this.#pairsLeft <= 0) break;
+      const other = order[at] as AllocatorClient;
+      if (competitors.length >= limit || this.#pairsLeft <= 0) break;
       this.#pairsLeft -= 1 / SKIPS_PER_PAIR;
       // The cached order may come from an earlier slice.
       if (!other.active || agent.isSettled(other.slot) || !this.isOpen(other)) continue;
       this.#pairsLeft--;
-      const inquiry = this.#ofOthers;
-      if (obstaclesOf(inquiry, { agent, client: other }, wishOf(inquiry, other)).length === 0) rivals.push(other);
+      const query = this.#competitorQuery;
+      if (blockingReasonsOf(query, { agent, client: other }, resourceRequestOf(query, other)).length === 0) competitors.push(other);
     }
-    return rivals;
+    return competitors;
   }
 
   // Details for the result.
 
-  clientDetail(code: Code, { frameworkId, role, slot }: Client): Detail {
+  clientDetail(code: ExplainCode, { frameworkId, role, slot }: AllocatorClient): ReasonDetail {
     if (slot < 0) return { code };
     if (code === 'OFFER_LIMIT') return this.#limitDetail(frameworkId, role.path);
-    const state = code === 'NOT_SUBSCRIBED' ? this.#inquiry.facts.findFrameworkState(frameworkId) : undefined;
+    const state = code === 'NOT_SUBSCRIBED' ? this.#query.facts.findFrameworkState(frameworkId) : undefined;
     return {
       code,
       role: role.path,
@@ -391,8 +391,8 @@ export class Survey {
     };
   }
 
-  #limitDetail(frameworkId: string, role: string): Detail {
-    const { ledger, facts } = this.#inquiry;
+  #limitDetail(frameworkId: string, role: string): ReasonDetail {
+    const { ledger, facts } = this.#query;
     return {
       code: 'OFFER_LIMIT',
       role,
@@ -403,46 +403,46 @@ export class Survey {
   }
 
   /** Returns the evaluation closest to an offer. On a tie, the agent that covers most of the request wins. */
-  bestOf(group: readonly Look[]): Look {
-    let best = group[0] as Look;
-    for (const look of group) if (this.#isBetter(look, best)) best = look;
+  bestOf(group: readonly AgentEvaluation[]): AgentEvaluation {
+    let best = group[0] as AgentEvaluation;
+    for (const evaluation of group) if (this.#isBetter(evaluation, best)) best = evaluation;
     return best;
   }
 
-  #isBetter(look: Look, best: Look): boolean {
-    if (look.distance !== best.distance) return look.distance < best.distance;
-    return look !== best && this.#worth(look) > this.#worth(best);
+  #isBetter(evaluation: AgentEvaluation, best: AgentEvaluation): boolean {
+    if (evaluation.distance !== best.distance) return evaluation.distance < best.distance;
+    return evaluation !== best && this.#score(evaluation) > this.#score(best);
   }
 
   /** Returns the cached tie-break score. Among filtered agents, the earliest filter expiry scores highest. */
-  #worth(look: Look): number {
-    const known = this.#worths.get(look);
+  #score(evaluation: AgentEvaluation): number {
+    const known = this.#scores.get(evaluation);
     if (known !== undefined) return known;
-    const worth = this.#findWorth(look);
-    this.#worths.set(look, worth);
-    return worth;
+    const score = this.#computeScore(evaluation);
+    this.#scores.set(evaluation, score);
+    return score;
   }
 
-  #findWorth(look: Look): number {
-    const { pair, codes } = look;
+  #computeScore(evaluation: AgentEvaluation): number {
+    const { pair, codes } = evaluation;
     if (pair === undefined) return -1;
-    if (codes[0] === 'FILTERED') return -(this.detailOf('FILTERED', look).untilUnixMs ?? Number.POSITIVE_INFINITY);
-    const wish = wishOf(this.#inquiry, pair.client);
-    return fitOf(wish, codes[0] === 'TOO_SMALL' ? pair.agent.total : visibleIn(this.#inquiry, pair));
+    if (codes[0] === 'FILTERED') return -(this.detailOf('FILTERED', evaluation).untilUnixMs ?? Number.POSITIVE_INFINITY);
+    const request = resourceRequestOf(this.#query, pair.client);
+    return requestFit(request, codes[0] === 'TOO_SMALL' ? pair.agent.total : visibleFreeResources(this.#query, pair));
   }
 
-  detailOf(code: Code, look: Look): Detail {
-    if (look.absent !== undefined) return look.absent;
-    const { pair } = look;
+  detailOf(code: ExplainCode, evaluation: AgentEvaluation): ReasonDetail {
+    if (evaluation.absent !== undefined) return evaluation.absent;
+    const { pair } = evaluation;
     if (pair === undefined) return { code };
     if (code === 'DRF_ORDER') return this.#orderDetail(pair);
     if (CLIENT_CODES.includes(code)) return this.clientDetail(code, pair.client);
-    return detailOf(this.#inquiry, code, pair);
+    return reasonDetailOf(this.#query, code, pair);
   }
 
-  #orderDetail(pair: Pair): Detail {
-    const rivals = this.#rivals(pair, MAX_AHEAD);
-    const compared = rivals.map((rival) => this.#order.compared(pair.client, rival));
+  #orderDetail(pair: AgentClientPair): ReasonDetail {
+    const competitors = this.#competitors(pair, MAX_AHEAD);
+    const compared = competitors.map((competitor) => this.#order.compared(pair.client, competitor));
     return {
       code: 'DRF_ORDER',
       ahead: compared.map(({ other }) => other),

@@ -5,7 +5,7 @@
 import type { MinAllocatable } from '../allocator/min-allocatable.js';
 import { countRanges, fromMilli, type ItemList, type RangeList, subtractRanges } from '../resources/resource-value.js';
 import { entryQuantityMilli, type Resources } from '../resources/resources.js';
-import type { Shortage } from './answer.js';
+import type { ResourceShortfall } from './answer.js';
 
 interface Need {
   readonly name: string;
@@ -18,9 +18,9 @@ interface Need {
 }
 
 /** Alternative sets of required resources. An empty list accepts any non-empty offer. */
-export type Wish = readonly (readonly Need[])[];
+export type ResourceRequest = readonly (readonly Need[])[];
 
-export function wishFor(wanted: Resources, minimum: MinAllocatable): Wish {
+export function resourceRequestFor(wanted: Resources, minimum: MinAllocatable): ResourceRequest {
   if (wanted.isEmpty) return minimum.map((all) => all.map(([name, milli]) => ({ name, milli })));
   const needs = new Map<string, Need>();
   for (const entry of wanted.entries) {
@@ -38,21 +38,21 @@ export function wishFor(wanted: Resources, minimum: MinAllocatable): Wish {
   return [[...needs.values()]];
 }
 
-export function isForRevocable(wish: Wish): boolean {
-  return wish.some((all) => all.some(({ isRevocable }) => isRevocable === true));
+export function isForRevocable(request: ResourceRequest): boolean {
+  return request.some((all) => all.some(({ isRevocable }) => isRevocable === true));
 }
 
-export function isMet(wish: Wish, available: Resources): boolean {
-  if (wish.length === 0) return !available.isEmpty;
-  for (const all of wish) if (all.every((need) => hasMilli(available, need) >= need.milli)) return true;
+export function isRequestMet(request: ResourceRequest, available: Resources): boolean {
+  if (request.length === 0) return !available.isEmpty;
+  for (const all of request) if (all.every((need) => hasMilli(available, need) >= need.milli)) return true;
   return false;
 }
 
 /** Returns the shortfalls of the alternative that is closest to being met. Empty if the request is met. */
-export function shortagesOf(wish: Wish, available: Resources): readonly Shortage[] {
+export function shortfallsOf(request: ResourceRequest, available: Resources): readonly ResourceShortfall[] {
   let nearest: readonly Need[] = [];
   let best = -1;
-  for (const all of wish) {
+  for (const all of request) {
     const fraction = metFraction(all, available);
     if (fraction > best) {
       best = fraction;
@@ -68,9 +68,9 @@ export function shortagesOf(wish: Wish, available: Resources): readonly Shortage
 }
 
 /** Returns how well the best alternative is met, from 0 to 1, measured by its scarcest resource. */
-export function fitOf(wish: Wish, available: Resources): number {
-  if (wish.length === 0) return available.isEmpty ? 0 : 1;
-  return wish.reduce((best, all) => Math.max(best, metFraction(all, available)), 0);
+export function requestFit(request: ResourceRequest, available: Resources): number {
+  if (request.length === 0) return available.isEmpty ? 0 : 1;
+  return request.reduce((best, all) => Math.max(best, metFraction(all, available)), 0);
 }
 
 function metFraction(all: readonly Need[], available: Resources): number {

@@ -5,11 +5,11 @@ import { sh } from '../../base/text/shell-word.js';
 import { formatAmounts, formatExactAmounts } from '../resources/amount-text.js';
 import { fromMilli } from '../resources/resource-value.js';
 import type { Resources } from '../resources/resources.js';
-import type { Code, Detail, Holder, Question, Shortage, Standing } from './answer.js';
+import type { ExplainCode, ReasonDetail, ResourceHolder, ExplainQuery, ResourceShortfall, ShareRank } from './answer.js';
 
 /** The data needed to format one reason. */
-export interface Told {
-  readonly detail: Detail;
+export interface ReasonMessageContext {
+  readonly detail: ReasonDetail;
   readonly agents: number;
   /** Number of frameworks with this reason. Set only for a query about one agent. */
   readonly frameworks: number | undefined;
@@ -24,7 +24,7 @@ export interface Told {
 }
 
 /** Short labels for the per-reason agent counts in the summary. */
-export const SHORT_WORDS: Readonly<Partial<Record<Code, string>>> = {
+export const REASON_LABELS: Readonly<Partial<Record<ExplainCode, string>>> = {
   AVAILABLE: 'free',
   DRF_ORDER: 'free, others first',
   FILTERED: 'declined before',
@@ -49,74 +49,74 @@ export const SHORT_WORDS: Readonly<Partial<Record<Code, string>>> = {
   TOO_SMALL: 'too small',
 };
 
-export function sentenceOf(told: Told): string {
-  const { detail, who } = told;
-  const agents = countedOf(told);
-  const best = bestOf(told);
-  const is = told.isSingle ? 'is' : 'are';
+export function formatReason(context: ReasonMessageContext): string {
+  const { detail, who } = context;
+  const agents = countedOf(context);
+  const best = bestOf(context);
+  const is = context.isSingle ? 'is' : 'are';
   switch (detail.code) {
     case 'NO_AGENTS':
       return 'no agent is registered';
     case 'PAUSED':
       return 'nothing is offered yet: after a change of leader the master waits for its agents to come back';
     case 'NOT_SUBSCRIBED':
-      if (detail.state === undefined) return unsubscribedSentence(told);
-      return `${untakenText(told)}${awayText(told)}`;
+      if (detail.state === undefined) return unsubscribedSentence(context);
+      return `${untakenText(context)}${inactiveFrameworkText(context)}`;
     case 'BACKPRESSURE':
-      return `${untakenText(told)}${who} reads its events too slowly: no offers until it has caught up`;
+      return `${untakenText(context)}${who} reads its events too slowly: no offers until it has caught up`;
     case 'OFFER_LIMIT':
-      return `${untakenText(told)}${offerLimitText(told)}`;
+      return `${untakenText(context)}${offerLimitText(context)}`;
     case 'SUPPRESSED':
-      return `${untakenText(told)}${who} suppressed offers${detail.role === undefined || who === `role ${detail.role}` ? '' : ` for role ${detail.role}`}`;
+      return `${untakenText(context)}${who} suppressed offers${detail.role === undefined || who === `role ${detail.role}` ? '' : ` for role ${detail.role}`}`;
     case 'UNREACHABLE':
-      return `${agents} cannot be reached: ${best} ${AWAY[detail.state ?? ''] ?? 'is unreachable'}${forText(detail.sinceUnixMs, told)}`;
+      return `${agents} cannot be reached: ${best} ${UNAVAILABLE_TEXTS[detail.state ?? ''] ?? 'is unreachable'}${forText(detail.sinceUnixMs, context)}`;
     case 'DEACTIVATED':
-      return `${agents} ${is} deactivated by an operator${forText(detail.sinceUnixMs, told)}${named(told)}`;
+      return `${agents} ${is} deactivated by an operator${forText(detail.sinceUnixMs, context)}${named(context)}`;
     case 'DRAINING':
-      return `${agents} ${detail.state === 'DRAINED' ? `${is} drained` : `${is} draining`}${forText(detail.sinceUnixMs, told)}${named(told)}`;
+      return `${agents} ${detail.state === 'DRAINED' ? `${is} drained` : `${is} draining`}${forText(detail.sinceUnixMs, context)}${named(context)}`;
     case 'MAINTENANCE':
-      return `${agents} ${is} down for maintenance${named(told)}${untilText(detail, told)}`;
+      return `${agents} ${is} down for maintenance${named(context)}${untilText(detail, context)}`;
     case 'FULL':
-      return `${agents} ${told.isSingle ? 'takes' : 'take'} no tasks until there is room: on ${best} ${detail.state}`;
+      return `${agents} ${context.isSingle ? 'takes' : 'take'} no tasks until there is room: on ${best} ${detail.state}`;
     case 'INACTIVE':
-      return `${agents} ${is} not active${named(told)}`;
+      return `${agents} ${is} not active${named(context)}`;
     case 'WHITELIST':
-      return `${agents} ${is} not on the whitelist of the master${named(told)}`;
+      return `${agents} ${is} not on the whitelist of the master${named(context)}`;
     case 'CAPABILITY':
-      return capabilitySentence(told, agents);
+      return capabilitySentence(context, agents);
     case 'REGION':
-      return `${agents} ${is} in another region: ${best} ${told.isSingle ? 'is ' : ''}in ${detail.region}, the master in ${detail.masterRegion}`;
+      return `${agents} ${is} in another region: ${best} ${context.isSingle ? 'is ' : ''}in ${detail.region}, the master in ${detail.masterRegion}`;
     case 'CONSTRAINT':
       return `${agents} ${is} excluded by offer constraints: ${best} fails ${detail.constraint ?? 'all of them'}`;
     case 'TOO_SMALL':
-      if (detail.lendsNothing === true) return `${agents} ${told.isSingle ? 'lends' : 'lend'} nothing`;
-      return `${agents} ${is} too small even when idle: ${nearest(told)} has ${shortText(detail.shortages)}`;
+      if (detail.lendsNothing === true) return `${agents} ${context.isSingle ? 'lends' : 'lend'} nothing`;
+      return `${agents} ${is} too small even when idle: ${nearest(context)} has ${formatShortfalls(detail.shortages)}`;
     case 'RESERVED':
-      return `${agents} ${told.isSingle ? 'has' : 'have'} enough only with what is reserved: on ${best} ${holdersText(detail.holders, 'for role')}`;
+      return `${agents} ${context.isSingle ? 'has' : 'have'} enough only with what is reserved: on ${best} ${holdersText(detail.holders, 'for role')}`;
     case 'OFFER_FRACTION':
-      return `one offer holds at most ${formatShare(detail.fraction ?? 1)} of an agent: of ${told.isSingle ? told.best : `the nearest, ${told.best},`} that is ${shortText(detail.shortages)}`;
+      return `one offer holds at most ${formatShare(detail.fraction ?? 1)} of an agent: of ${context.isSingle ? context.best : `the nearest, ${context.best},`} that is ${formatShortfalls(detail.shortages)}`;
     case 'IN_USE':
-      return `${agents} ${is} in use: ${nearest(told)} has ${shortText(detail.shortages)} free${usedText(detail.holders)}`;
+      return `${agents} ${is} in use: ${nearest(context)} has ${formatShortfalls(detail.shortages)} free${usedText(detail.holders)}`;
     case 'OFFERED':
-      return offeredSentence(told, agents, is);
+      return offeredSentence(context, agents, is);
     case 'QUOTA_LIMIT':
       return `the quota limit of role ${detail.role} leaves ${limitText(detail.shortages)}`;
     case 'HEADROOM':
-      return `what is free is kept for guarantees not met yet: ${holdersText(detail.holders, 'for role')}; that leaves ${shortText(detail.shortages)}`;
+      return `what is free is kept for guarantees not met yet: ${holdersText(detail.holders, 'for role')}; that leaves ${formatShortfalls(detail.shortages)}`;
     case 'BELOW_MINIMUM':
-      return `${agents} ${told.isSingle ? 'has' : 'have'} less free than the smallest offer: ${best} has ${shortText(detail.shortages)}`;
+      return `${agents} ${context.isSingle ? 'has' : 'have'} less free than the smallest offer: ${best} has ${formatShortfalls(detail.shortages)}`;
     case 'FILTERED':
-      return filteredSentence(told, agents);
+      return filteredSentence(context, agents);
     case 'DRF_ORDER':
-      return orderSentence(told, agents, is);
+      return orderSentence(context, agents, is);
     case 'AVAILABLE':
-      return told.frameworks === undefined
-        ? `${agents} ${is} free for it${named(told)}: the next allocation offers it`
+      return context.frameworks === undefined
+        ? `${agents} ${is} free for it${named(context)}: the next allocation offers it`
         : `${agents} goes to ${who} with the next allocation`;
   }
 }
 
-const AWAY: Readonly<Record<string, string>> = {
+const UNAVAILABLE_TEXTS: Readonly<Record<string, string>> = {
   UNREACHABLE: 'has been silent, and UNREACHABLE',
   DISCONNECTED: 'has been DISCONNECTED',
   RECOVERED: 'has not come back since the last election,',
@@ -124,8 +124,8 @@ const AWAY: Readonly<Record<string, string>> = {
 };
 
 /** Returns the recommended next step as a sentence, with commands to paste. */
-export function firstStepOf(told: Told, question: Question): { readonly text: string; readonly commands: string[] } {
-  const { detail, best, who } = told;
+export function recommendedStepFor(context: ReasonMessageContext, query: ExplainQuery): { readonly text: string; readonly commands: string[] } {
+  const { detail, best, who } = context;
   const onAgent = [sh`mesoctl agent show ${best}`];
   switch (detail.code) {
     case 'NO_AGENTS':
@@ -133,24 +133,24 @@ export function firstStepOf(told: Told, question: Question): { readonly text: st
     case 'PAUSED':
       return step('Wait: offers begin when enough agents are back. See which are missing.', 'mesoctl agent list');
     case 'NOT_SUBSCRIBED':
-      if (told.frameworks !== undefined)
+      if (context.frameworks !== undefined)
         return step('Nothing is wrong with it: no framework asks for offers now.', 'mesoctl framework list');
       return detail.state === undefined
         ? step('Start a framework, or give one the role.', 'mesoctl framework list')
-        : absentStep(told);
+        : absentStep(context);
     case 'BACKPRESSURE':
       return step(
         `Look after the scheduler of ${who}: it has to read its event stream.`,
-        showFramework(told.frameworkId),
+        showFramework(context.frameworkId),
       );
     case 'OFFER_LIMIT':
       return step(
         `${subjectOf(who)} has to accept or decline an offer it holds; --max-offers-per-framework of the masters is the bound.`,
         'mesoctl offer list',
-        showFramework(told.frameworkId),
+        showFramework(context.frameworkId),
       );
     case 'SUPPRESSED':
-      return step(`${subjectOf(who)} has to send REVIVE; nobody else can.`, showFramework(told.frameworkId));
+      return step(`${subjectOf(who)} has to send REVIVE; nobody else can.`, showFramework(context.frameworkId));
     case 'UNREACHABLE':
       return step(
         `Start the agent on ${best} if it does not run (mesoctl agent join); if it does, look at its way to the masters.`,
@@ -197,11 +197,11 @@ export function firstStepOf(told: Told, question: Question): { readonly text: st
       );
     case 'IN_USE':
       return step(
-        `Wait for tasks to end, or free ${lackText(detail.shortages)} on ${best}.`,
+        `Wait for tasks to end, or free ${missingText(detail.shortages)} on ${best}.`,
         sh`mesoctl task list --filter host==${best}`,
       );
     case 'OFFERED':
-      return offeredStep(told);
+      return offeredStep(context);
     case 'QUOTA_LIMIT':
       return step(
         `Raise the limit of role ${detail.role} to ${raisedText(detail.shortages)}${orFree(detail.shortages)}.`,
@@ -215,19 +215,19 @@ export function firstStepOf(told: Told, question: Question): { readonly text: st
     case 'BELOW_MINIMUM':
       return step(`Wait for tasks to end on ${best}, or lower --min-allocatable-resources.`, ...onAgent);
     case 'FILTERED':
-      return step(`Wait${untilText(detail, told)}, or let the framework send REVIVE.`);
+      return step(`Wait${untilText(detail, context)}, or let the framework send REVIVE.`);
     case 'DRF_ORDER':
       return detail.isDrawn === true
         ? step('Wait: frameworks are drawn at random by weight.', 'mesoctl role list')
         : step('Wait for its turn; a greater weight of its role brings it forward.', 'mesoctl role list');
     case 'AVAILABLE':
-      return question.frameworkId === undefined && !question.wanted.isEmpty
+      return query.frameworkId === undefined && !query.wanted.isEmpty
         ? step('Nothing: launch it.')
         : step('Nothing: an offer comes within the allocation interval.');
   }
 }
 
-function absentStep({ detail, who, frameworkId }: Told): { readonly text: string; readonly commands: string[] } {
+function absentStep({ detail, who, frameworkId }: ReasonMessageContext): { readonly text: string; readonly commands: string[] } {
   const command = showFramework(frameworkId);
   if (detail.state === 'DETACHED') return step('Nothing: it has the one task that it was made for.', command);
   if (detail.state === 'COMPLETED' || detail.state === 'REMOVING')
@@ -245,40 +245,40 @@ function step(text: string, ...commands: string[]): { readonly text: string; rea
 }
 
 /** Returns the subject of a sentence: the agent's name, or the number of agents. */
-function countedOf({ agents, isSingle, best }: Told): string {
+function countedOf({ agents, isSingle, best }: ReasonMessageContext): string {
   return isSingle ? best : formatCounted(agents, 'agent');
 }
 
 /** Refers to the representative agent, with a pronoun if the sentence has already named it. */
-function bestOf({ isSingle, best }: Told): string {
+function bestOf({ isSingle, best }: ReasonMessageContext): string {
   return isSingle ? 'it' : best;
 }
 
-function nearest(told: Told): string {
-  return told.isSingle ? bestOf(told) : `the nearest, ${told.best},`;
+function nearest(context: ReasonMessageContext): string {
+  return context.isSingle ? bestOf(context) : `the nearest, ${context.best},`;
 }
 
 /** Returns a clause that names an example agent, unless the sentence has already named it. */
-function named({ isSingle, best }: Told): string {
+function named({ isSingle, best }: ReasonMessageContext): string {
   return isSingle ? '' : `, such as ${best}`;
 }
 
 /** Returns the prefix for a queried agent that has free resources but no framework to offer them to. */
-function untakenText({ frameworks, best }: Told): string {
+function untakenText({ frameworks, best }: ReasonMessageContext): string {
   return frameworks === undefined ? '' : `${best} has something free, but `;
 }
 
-function awayText(told: Told): string {
-  const { detail, who } = told;
+function inactiveFrameworkText(context: ReasonMessageContext): string {
+  const { detail, who } = context;
   if (detail.state === 'DETACHED') return `${who} was left behind by task launch --detach and wants no offers`;
   if (detail.state === 'ABORTED') return `${who} gets no offers: its driver was aborted, or its secret is over`;
-  return `${who} is ${detail.state}${forText(detail.sinceUnixMs, told)}: its scheduler is not connected`;
+  return `${who} is ${detail.state}${forText(detail.sinceUnixMs, context)}: its scheduler is not connected`;
 }
 
-function unsubscribedSentence(told: Told): string {
-  const { detail, who, frameworks } = told;
+function unsubscribedSentence(context: ReasonMessageContext): string {
+  const { detail, who, frameworks } = context;
   const role = detail.role === undefined ? 'any role' : `role ${detail.role}`;
-  if (frameworks !== undefined) return `${untakenText(told)}no framework is subscribed to ${role}`;
+  if (frameworks !== undefined) return `${untakenText(context)}no framework is subscribed to ${role}`;
   return isFramework(who) ? `${who} is not subscribed to ${role}` : `no framework is subscribed to ${role}`;
 }
 
@@ -286,32 +286,32 @@ function isFramework(who: string): boolean {
   return who !== 'the framework' && !who.startsWith('role ');
 }
 
-function capabilitySentence(told: Told, agents: string): string {
-  const { detail, who } = told;
+function capabilitySentence(context: ReasonMessageContext, agents: string): string {
+  const { detail, who } = context;
   const { capability, lackedBy } = detail;
-  const isMany = !told.isSingle;
-  if (lackedBy === 'agent') return `${agents} ${isMany ? 'lack' : 'lacks'} the capability ${capability}${named(told)}`;
-  return `${agents} ${isMany ? 'are' : 'is'} for frameworks with ${capability}, which ${who} does not have${named(told)}`;
+  const isMany = !context.isSingle;
+  if (lackedBy === 'agent') return `${agents} ${isMany ? 'lack' : 'lacks'} the capability ${capability}${named(context)}`;
+  return `${agents} ${isMany ? 'are' : 'is'} for frameworks with ${capability}, which ${who} does not have${named(context)}`;
 }
 
-function offeredSentence(told: Told, agents: string, is: string): string {
-  const { detail, best, isSingle } = told;
+function offeredSentence(context: ReasonMessageContext, agents: string, is: string): string {
+  const { detail, best, isSingle } = context;
   const [holder] = detail.holders ?? [];
-  const since = `${offerText(holder)}${forText(holder?.sinceUnixMs, told)}${takenBackText(holder, told)}`;
+  const since = `${offerText(holder)}${forText(holder?.sinceUnixMs, context)}${takenBackText(holder, context)}`;
   if (detail.isOwn === true)
-    return `${agents} ${is} offered to ${told.who} already${isSingle ? '' : `: ${best}`}${since}`;
+    return `${agents} ${is} offered to ${context.who} already${isSingle ? '' : `: ${best}`}${since}`;
   const to = holder === undefined ? 'others' : `${holderName(holder)} in role ${holder.role}`;
   return isSingle
     ? `${agents} is offered to ${to}${since}`
     : `${agents} ${is} offered to others: ${best} to ${to}${since}`;
 }
 
-function offeredStep(told: Told): { readonly text: string; readonly commands: string[] } {
-  const { detail, best } = told;
+function offeredStep(context: ReasonMessageContext): { readonly text: string; readonly commands: string[] } {
+  const { detail, best } = context;
   const [holder] = detail.holders ?? [];
   const command = sh`mesoctl offer list --filter host==${best}`;
   if (detail.isOwn === true)
-    return step(`${subjectOf(told.who)} has to accept or decline the offer it holds.`, command);
+    return step(`${subjectOf(context.who)} has to accept or decline the offer it holds.`, command);
   const name = holder === undefined ? 'the holder' : holderName(holder);
   if (holder?.untilUnixMs !== undefined)
     return step(`Wait: ${name} accepts or declines, or --offer-timeout takes it back.`, command);
@@ -323,115 +323,115 @@ function offeredStep(told: Told): { readonly text: string; readonly commands: st
   );
 }
 
-function takenBackText(holder: Holder | undefined, { nowUnixMs }: Told): string {
+function takenBackText(holder: ResourceHolder | undefined, { nowUnixMs }: ReasonMessageContext): string {
   if (holder?.untilUnixMs !== undefined) return `, taken back in ${formatSpan(holder.untilUnixMs - nowUnixMs)}`;
   if (holder?.heldUntilUnixMs === undefined) return '';
   return `, taken back in ${formatSpan(holder.heldUntilUnixMs - nowUnixMs)} if somebody waits for it`;
 }
 
 /** Describes a framework at its offer limit: the number of offers and the age of the oldest. */
-function offerLimitText(told: Told): string {
-  const { outstanding = 0, sinceUnixMs } = told.detail;
+function offerLimitText(context: ReasonMessageContext): string {
+  const { outstanding = 0, sinceUnixMs } = context.detail;
   const since =
-    sinceUnixMs === undefined ? '' : `,${outstanding === 1 ? '' : ' the oldest'}${forText(sinceUnixMs, told)}`;
-  return `${told.who} holds ${formatCounted(outstanding, 'offer')}, as many as it may${since}`;
+    sinceUnixMs === undefined ? '' : `,${outstanding === 1 ? '' : ' the oldest'}${forText(sinceUnixMs, context)}`;
+  return `${context.who} holds ${formatCounted(outstanding, 'offer')}, as many as it may${since}`;
 }
 
-function filteredSentence(told: Told, agents: string): string {
-  const { detail, best } = told;
+function filteredSentence(context: ReasonMessageContext, agents: string): string {
+  const { detail, best } = context;
   const which = detail.offerId === undefined ? '' : ` with offer ${shortId(detail.offerId)}`;
-  const ago = detail.sinceUnixMs === undefined ? '' : ` ${formatSpan(told.nowUnixMs - detail.sinceUnixMs)} ago`;
-  const where = told.frameworks === undefined ? `${best} was declined` : `${told.who} declined ${best}`;
-  const subject = told.isSingle ? '' : `${agents} were declined before: `;
-  return `${subject}${where}${which}${ago}, and is not offered again${untilText(detail, told)}`;
+  const ago = detail.sinceUnixMs === undefined ? '' : ` ${formatSpan(context.nowUnixMs - detail.sinceUnixMs)} ago`;
+  const where = context.frameworks === undefined ? `${best} was declined` : `${context.who} declined ${best}`;
+  const subject = context.isSingle ? '' : `${agents} were declined before: `;
+  return `${subject}${where}${which}${ago}, and is not offered again${untilText(detail, context)}`;
 }
 
-function orderSentence(told: Told, agents: string, is: string): string {
-  const { ahead = [], own, isDrawn } = told.detail;
+function orderSentence(context: ReasonMessageContext, agents: string, is: string): string {
+  const { ahead = [], own, isDrawn } = context.detail;
   const [first] = ahead;
   if (first === undefined) return `${agents} ${is} free and others come first`;
   const more = ahead.length > 1 ? ` and ${ahead.length - 1} more` : '';
-  if (isDrawn === true) return `${agents} ${is} free, and ${standingName(first)}${more} may be drawn before`;
-  const numbers = `${standingText(first)}${more}, before ${own === undefined ? told.who : standingText(own)}`;
+  if (isDrawn === true) return `${agents} ${is} free, and ${rankName(first)}${more} may be drawn before`;
+  const numbers = `${rankText(first)}${more}, before ${own === undefined ? context.who : rankText(own)}`;
   return `${agents} ${is} free and ${is === 'is' ? 'goes' : 'go'} to others first: ${numbers}`;
 }
 
-function standingText(standing: Standing): string {
-  return `${standingName(standing)} with share ${formatShare(standing.share)} at weight ${standing.weight}`;
+function rankText(rank: ShareRank): string {
+  return `${rankName(rank)} with share ${formatShare(rank.share)} at weight ${rank.weight}`;
 }
 
-function standingName({ role, frameworkId, frameworkName }: Standing): string {
+function rankName({ role, frameworkId, frameworkName }: ShareRank): string {
   const framework = frameworkName ?? shortId(frameworkId);
   return role === undefined ? framework : `role ${role}${framework === '' ? '' : ` (${framework})`}`;
 }
 
 /** Formats the available and the requested amount of each missing resource. */
-export function shortText(shortages: readonly Shortage[] = []): string {
+export function formatShortfalls(shortages: readonly ResourceShortfall[] = []): string {
   return shortages.map(ofWanted).join(', ') || 'nothing';
 }
 
-function ofWanted({ name, has, wanted }: Shortage): string {
+function ofWanted({ name, has, wanted }: ResourceShortfall): string {
   const [is, of] = formatExactAmounts(name, has, wanted);
   return `${name} ${is} of the ${of} wanted`;
 }
 
-function lackText(shortages: readonly Shortage[] = []): string {
+function missingText(shortages: readonly ResourceShortfall[] = []): string {
   return formatAmounts(shortages.map(({ name, lacks }) => [name, lacks])) || 'something';
 }
 
-function atMost(shortages: readonly Shortage[] = []): string {
+function atMost(shortages: readonly ResourceShortfall[] = []): string {
   return formatAmounts(shortages.map(({ name, has }) => [name, has])) || 'there is';
 }
 
-function limitText(shortages: readonly Shortage[] = []): string {
+function limitText(shortages: readonly ResourceShortfall[] = []): string {
   const texts = shortages.map((shortage) => {
     const { name, limit, consumed = 0 } = shortage;
     if (limit === undefined) return ofWanted(shortage);
-    const [used, most] = formatExactAmounts(name, consumed, limit);
-    return `${ofWanted(shortage)} (${used} of ${most} consumed)`;
+    const [used, maximum] = formatExactAmounts(name, consumed, limit);
+    return `${ofWanted(shortage)} (${used} of ${maximum} consumed)`;
   });
   return texts.join(', ') || 'too little for an offer';
 }
 
 /** Suggests freeing resources, unless the request alone exceeds the limit. */
-function orFree(shortages: readonly Shortage[] = []): string {
+function orFree(shortages: readonly ResourceShortfall[] = []): string {
   const isBeyond = shortages.some(({ limit, wanted }) => limit !== undefined && limit < wanted);
   return isBeyond ? '' : ', or free what it uses and is offered';
 }
 
 /** Formats the limits that the request would need. Consumption may already exceed a limit that was set later. */
-function raisedText(shortages: readonly Shortage[] = []): string {
+function raisedText(shortages: readonly ResourceShortfall[] = []): string {
   const raised = shortages.flatMap(({ name, limit, consumed = 0, lacks }) =>
     limit === undefined ? [] : [[name, Math.max(limit, consumed) + lacks] as const],
   );
   return formatAmounts(raised) || 'more';
 }
 
-function holdersText(holders: readonly Holder[] | undefined, word: string): string {
+function holdersText(holders: readonly ResourceHolder[] | undefined, word: string): string {
   if (holders === undefined || holders.length === 0) return 'others';
   return holders.map(({ role, resources }) => `${amountsText(resources)} ${word} ${role}`).join(', ');
 }
 
-function usedText(holders: readonly Holder[] | undefined): string {
+function usedText(holders: readonly ResourceHolder[] | undefined): string {
   const [first] = holders ?? [];
   if (first === undefined) return '';
   const more = (holders?.length ?? 0) > 1 ? `, ${(holders?.length ?? 1) - 1} more share the rest` : '';
   return `; ${holderName(first)} uses ${amountsText(first.resources)}${more}`;
 }
 
-function holderName({ frameworkName, frameworkId, role }: Holder): string {
+function holderName({ frameworkName, frameworkId, role }: ResourceHolder): string {
   return frameworkName ?? (frameworkId === undefined ? `role ${role}` : shortId(frameworkId));
 }
 
-function offerText(holder: Holder | undefined): string {
+function offerText(holder: ResourceHolder | undefined): string {
   return holder?.offerId === undefined ? '' : `, offer ${shortId(holder.offerId)}`;
 }
 
-function forText(sinceUnixMs: number | undefined, { nowUnixMs }: Told): string {
+function forText(sinceUnixMs: number | undefined, { nowUnixMs }: ReasonMessageContext): string {
   return sinceUnixMs === undefined ? '' : ` for ${formatSpan(nowUnixMs - sinceUnixMs)}`;
 }
 
-function untilText({ untilUnixMs }: Detail, { nowUnixMs }: Told): string {
+function untilText({ untilUnixMs }: ReasonDetail, { nowUnixMs }: ReasonMessageContext): string {
   return untilUnixMs === undefined ? '' : ` for ${formatSpan(untilUnixMs - nowUnixMs)}`;
 }
 
@@ -442,7 +442,7 @@ export function amountsText(resources: Resources): string {
 }
 
 /** Capitalizes a sentence unless it starts with an agent or framework name. */
-export function opened(text: string, { who, best }: Told): string {
+export function capitalizeSentence(text: string, { who, best }: ReasonMessageContext): string {
   return text.startsWith(best) || (isFramework(who) && text.startsWith(who)) ? text : capital(text);
 }
 

@@ -3,12 +3,12 @@
  * except that misspellings of standard names are rejected because they would silently have no effect. Pure.
  */
 import { type Rejection, reject } from '../../base/rejection.js';
-import { formatExactSizes, formatScalar, formatSize, thousandths } from '../../base/text/format.js';
+import { formatExactSizes, formatScalar, formatSize, roundToThousandths } from '../../base/text/format.js';
 import { parseMegabytes } from '../../base/text/size.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 
 /** Common wrong names for standard resources. Wrong case and transposed letters are detected separately. */
-const MEANT: Readonly<Record<string, string>> = {
+const COMMON_MISSPELLINGS: Readonly<Record<string, string>> = {
   cpu: 'cpus',
   core: 'cpus',
   cores: 'cpus',
@@ -34,10 +34,10 @@ function lettersOf(name: string): string {
 }
 
 /** Rejects a name that looks like a misspelled standard resource. Returns undefined if it is acceptable. */
-export function misspeltResource(name: string): Rejection | undefined {
+export function validateResourceSpelling(name: string): Rejection | undefined {
   if (KNOWN.includes(name)) return undefined;
   const lower = name.toLowerCase();
-  const meant = Object.hasOwn(MEANT, lower) ? MEANT[lower] : NAME_OF_LETTERS.get(lettersOf(lower));
+  const meant = Object.hasOwn(COMMON_MISSPELLINGS, lower) ? COMMON_MISSPELLINGS[lower] : NAME_OF_LETTERS.get(lettersOf(lower));
   return meant === undefined ? undefined : reject('invalid', `no resource ${name}: did you mean ${meant}?`);
 }
 
@@ -45,7 +45,7 @@ export function misspeltResource(name: string): Rejection | undefined {
  * Rejects a standard resource with the wrong value type, such as `ports:31000` or `cpus:[1-4]`, which no framework
  * would use.
  */
-export function mistypedResource(name: string, type: mesos.Value_Type): Rejection | undefined {
+export function validateResourceType(name: string, type: mesos.Value_Type): Rejection | undefined {
   if (!KNOWN.includes(name) || type === (name === 'ports' ? 'RANGES' : 'SCALAR')) return undefined;
   return reject(
     'invalid',
@@ -72,7 +72,7 @@ export function formatAmount(name: string, amount: number): string {
 
 /** Formats amounts of one resource without rounding and in one unit, so that they can be compared or typed back in. */
 export function formatExactAmounts(name: string, ...amounts: readonly number[]): readonly string[] {
-  return SIZES.has(name) ? formatExactSizes(...amounts) : amounts.map((amount) => String(thousandths(amount)));
+  return SIZES.has(name) ? formatExactSizes(...amounts) : amounts.map((amount) => String(roundToThousandths(amount)));
 }
 
 /** Formats exact amounts as `cpus 4, mem 8G`. Returns '' for an empty list. */

@@ -62,7 +62,7 @@ export function applyConversion(resources: Resources, { consumed, converted }: C
   const taken = volumeIds(rest);
   for (const id of volumeIds(converted))
     if (taken.has(id)) return reject('invalid', `the persistence id of ${describeVolume(id)} is in use on the agent`);
-  return rest.add(converted.describedAs(resources));
+  return rest.add(converted.withDiskInfoFrom(resources));
 }
 
 /** Strips `allocation_info` from a conversion, so that it can be applied to an agent's total. */
@@ -103,17 +103,17 @@ export function mapResources(
 // Reservations.
 
 function reserve(message: mesos.Offer_Operation_Reserve | undefined): Conversion | Rejection {
-  const reserved = given(message?.resources, 'reserve.resources');
+  const reserved = normalizeResources(message?.resources, 'reserve.resources');
   if (isRejection(reserved)) return reserved;
-  const complaint = firstComplaint(reserved, reserveComplaint);
-  if (complaint !== undefined) return complaint;
+  const error = validateEach(reserved, validateReserve);
+  if (error !== undefined) return error;
   const converted = Resources.of(reserved);
   const source = message?.source ?? [];
   if (source.length === 0) return { consumed: Resources.of(reserved.map(withoutTop)), converted };
   return reserveAgain(source, reserved, converted);
 }
 
-function reserveComplaint(resource: mesos.Resource): string | undefined {
+function validateReserve(resource: mesos.Resource): string | undefined {
   if (!isDynamic(resource)) return 'its last reservation is not DYNAMIC';
   if (resource.revocable !== undefined) return 'revocable resources cannot be reserved';
   return resource.disk?.persistence === undefined ? undefined : 'a persistent volume is reserved before it is created';
@@ -128,10 +128,10 @@ function reserveAgain(
   reserved: readonly mesos.Resource[],
   converted: Resources,
 ): Conversion | Rejection {
-  const from = given(source, 'reserve.source');
+  const from = normalizeResources(source, 'reserve.source');
   if (isRejection(from)) return from;
-  const complaint = firstComplaint(from, sourceComplaint);
-  if (complaint !== undefined) return complaint;
+  const error = validateEach(from, validateReserveSource);
+  if (error !== undefined) return error;
   for (const [name, list] of [
     ['reserve.source', from],
     ['reserve.resources', reserved],
@@ -143,7 +143,7 @@ function reserveAgain(
   return { consumed: Resources.of(from), converted };
 }
 
-function sourceComplaint(resource: mesos.Resource): string | undefined {
+function validateReserveSource(resource: mesos.Resource): string | undefined {
   if (resource.revocable !== undefined) return 'revocable resources cannot be reserved';
   if (resource.disk?.persistence !== undefined) return 'a persistent volume cannot be reserved anew';
   const isPlain = (resource.reservations ?? []).length === 0;
@@ -151,15 +151,15 @@ function sourceComplaint(resource: mesos.Resource): string | undefined {
 }
 
 function unreserve(message: mesos.Offer_Operation_Unreserve | undefined): Conversion | Rejection {
-  const reserved = given(message?.resources, 'unreserve.resources');
+  const reserved = normalizeResources(message?.resources, 'unreserve.resources');
   if (isRejection(reserved)) return reserved;
-  const complaint = firstComplaint(reserved, (resource) => {
+  const error = validateEach(reserved, (resource) => {
     if (!isDynamic(resource)) return 'it is not dynamically reserved';
     return resource.disk?.persistence === undefined
       ? undefined
       : 'a persistent volume keeps its reservation until it is destroyed';
   });
-  if (complaint !== undefined) return complaint;
+  if (error !== undefined) return error;
   return { consumed: Resources.of(reserved), converted: Resources.of(reserved.map(withoutTop)) };
 }
 
@@ -184,16 +184,16 @@ function reservationsKey({ reservations }: mesos.Resource): string {
 // Volumes.
 
 function create(message: mesos.Offer_Operation_Create | undefined): Conversion | Rejection {
-  const volumes = given(message?.volumes, 'create.volumes');
+  const volumes = normalizeResources(message?.volumes, 'create.volumes');
   if (isRejection(volumes)) return volumes;
-  const complaint = firstComplaint(volumes, createComplaint);
-  if (complaint !== undefined) return complaint;
+  const error = validateEach(volumes, validateCreate);
+  if (error !== undefined) return error;
   const converted = Resources.of(volumes);
   if (volumeIds(converted).size < volumes.length) return reject('invalid', 'two new volumes have the same id and role');
   return { consumed: Resources.of(volumes.map(withoutVolume)), converted };
 }
 
-function createComplaint(resource: mesos.Resource): string | undefined {
+function validateCreate(resource: mesos.Resource): string | undefined {
   const { disk, reservations, revocable } = resource;
   if (disk?.persistence === undefined) return 'a volume needs `disk.persistence`';
   if (disk.volume === undefined) return 'a volume needs `disk.volume`';
@@ -208,12 +208,12 @@ function createComplaint(resource: mesos.Resource): string | undefined {
 }
 
 function destroy(message: mesos.Offer_Operation_Destroy | undefined): Conversion | Rejection {
-  const volumes = given(message?.volumes, 'destroy.volumes');
+  const volumes = normalizeResources(message?.volumes, 'destroy.volumes');
   if (isRejection(volumes)) return volumes;
-  const complaint = firstComplaint(volumes, ({ disk }) =>
+  const error = validateEach(volumes, ({ disk }) =>
     disk?.persistence === undefined ? 'it is not a persistent volume' : undefined,
   );
-  if (complaint !== undefined) return complaint;
+  if (error !== undefined) return error;
   const consumed = Resources.of(volumes);
   if (volumeIds(consumed).size < volumes.length) return reject('invalid', 'a volume is to be destroyed twice');
   return { consumed, converted: Resources.of(volumes.map(withoutVolume)) };
@@ -221,12 +221,12 @@ function destroy(message: mesos.Offer_Operation_Destroy | undefined): Conversion
 
 function grow(message: mesos.Offer_Operation_GrowVolume | undefined): Conversion | Rejection {
   if (message === undefined) return reject('invalid', '`grow_volume` is missing');
-  const volume = givenOne(message.volume);
+  const volume = normalizeResource(message.volume);
   if (isRejection(volume)) return volume;
-  const addition = givenOne(message.addition);
+  const addition = normalizeResource(message.addition);
   if (isRejection(addition)) return addition;
-  const complaint = resizeComplaint(volume);
-  if (complaint !== undefined) return complaint;
+  const error = validateResize(volume);
+  if (error !== undefined) return error;
   if (addition.disk?.persistence !== undefined) return reject('invalid', 'the addition is itself a persistent volume');
   const { allocation_info, ...unmatched } = addition;
   if (kindOf(withoutVolume(volume)).key !== kindOf(unmatched).key)
@@ -239,10 +239,10 @@ function grow(message: mesos.Offer_Operation_GrowVolume | undefined): Conversion
 
 function shrink(message: mesos.Offer_Operation_ShrinkVolume | undefined): Conversion | Rejection {
   if (message === undefined) return reject('invalid', '`shrink_volume` is missing');
-  const volume = givenOne(message.volume);
+  const volume = normalizeResource(message.volume);
   if (isRejection(volume)) return volume;
-  const complaint = resizeComplaint(volume);
-  if (complaint !== undefined) return complaint;
+  const error = validateResize(volume);
+  if (error !== undefined) return error;
   const { value } = message.subtract;
   const gone = Number.isFinite(value) ? toMilli(value) : 0;
   if (gone <= 0) return reject('invalid', 'what is taken from a volume is above 0');
@@ -252,7 +252,7 @@ function shrink(message: mesos.Offer_Operation_ShrinkVolume | undefined): Conver
   return { consumed: Resources.of([volume]), converted: Resources.of([resized(volume, left), freed]) };
 }
 
-function resizeComplaint(volume: mesos.Resource): Rejection | undefined {
+function validateResize(volume: mesos.Resource): Rejection | undefined {
   const type = volume.disk?.source?.type;
   if (volume.disk?.persistence === undefined) return reject('invalid', 'what is resized is not a persistent volume');
   if (volume.shared !== undefined) return reject('invalid', 'a shared volume cannot be resized');
@@ -293,31 +293,31 @@ function describeVolume(roleAndId: string): string {
 // Validation common to all operations.
 
 /** Validates a non-empty resource list and converts it to post-refinement format. */
-function given(resources: readonly mesos.Resource[] | undefined, field: string): mesos.Resource[] | Rejection {
+function normalizeResources(resources: readonly mesos.Resource[] | undefined, field: string): mesos.Resource[] | Rejection {
   if (resources === undefined || resources.length === 0) return reject('invalid', `\`${field}\` is empty`);
   const invalid = validateResources(resources);
   if (invalid !== undefined) return invalid;
   const upgraded = resources.map(upgradeResource);
-  return firstComplaint(upgraded, amountComplaint) ?? upgraded;
+  return validateEach(upgraded, validateAmount) ?? upgraded;
 }
 
-function givenOne(resource: mesos.Resource): mesos.Resource | Rejection {
+function normalizeResource(resource: mesos.Resource): mesos.Resource | Rejection {
   const upgraded = upgradeResource(resource);
-  return validateResources([resource]) ?? firstComplaint([upgraded], amountComplaint) ?? upgraded;
+  return validateResources([resource]) ?? validateEach([upgraded], validateAmount) ?? upgraded;
 }
 
-function amountComplaint(resource: mesos.Resource): string | undefined {
+function validateAmount(resource: mesos.Resource): string | undefined {
   if (resource.provider_id !== undefined) return 'resource providers are not supported';
   return Resources.of([resource]).isEmpty ? 'its amount is zero' : undefined;
 }
 
-function firstComplaint(
+function validateEach(
   resources: readonly mesos.Resource[],
-  complaintOf: (resource: mesos.Resource) => string | undefined,
+  validate: (resource: mesos.Resource) => string | undefined,
 ): Rejection | undefined {
   for (const resource of resources) {
-    const complaint = complaintOf(resource);
-    if (complaint !== undefined) return reject('invalid', `Resource '${resource.name}': ${complaint}`);
+    const error = validate(resource);
+    if (error !== undefined) return reject('invalid', `Resource '${resource.name}': ${error}`);
   }
   return undefined;
 }

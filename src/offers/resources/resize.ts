@@ -15,17 +15,17 @@ export type Amounts = ReadonlyMap<string, number>;
  * Resizes the role-tagged `resources` to `wanted`, drawing on the agent's untagged `unused` resources. Returns
  * `conflict` if those are insufficient.
  */
-export function resized(resources: Resources, wanted: Amounts, unused: Resources): Resources | Rejection {
+export function resizeResources(resources: Resources, wanted: Amounts, unused: Resources): Resources | Rejection {
   let result = resources;
   for (const [name, amount] of wanted) {
     const missing = toMilli(amount) - resources.scalarMilli(name);
-    if (missing < 0) result = result.subtract(takeOf(result.filter(isScalarOf(name)), -missing, forOthersFirst));
+    if (missing < 0) result = result.subtract(takeOf(result.filter(isScalarOf(name)), -missing, reservationDepth));
     if (missing <= 0) continue;
     const role = resources.allocationRole ?? '*';
     const kinds = new Set(resources.entries.map(({ kind }) => kind.key));
     const usable = unused.filter((entry) => isScalarOf(name)(entry) && isUsable(entry, resources, role));
-    const taken = takeOf(usable, missing, (entry) => (kinds.has(entry.kind.key) ? -1 : forOthersFirst(entry)));
-    if (taken.scalarMilli(name) < missing) return lacks(name, missing, usable.scalarMilli(name));
+    const taken = takeOf(usable, missing, (entry) => (kinds.has(entry.kind.key) ? -1 : reservationDepth(entry)));
+    if (taken.scalarMilli(name) < missing) return insufficientResources(name, missing, usable.scalarMilli(name));
     result = result.add(taken.allocatedTo(role));
   }
   return result;
@@ -42,7 +42,7 @@ function isUsable({ kind }: ResourceEntry, { entries }: Resources, role: string)
   return kind.revocable === isRevocable && isAllocatableToRole(kind.reservationRole, role);
 }
 
-function forOthersFirst({ kind }: ResourceEntry): number {
+function reservationDepth({ kind }: ResourceEntry): number {
   return kind.reservations.length;
 }
 
@@ -58,7 +58,7 @@ function takeOf(from: Resources, milli: number, rankOf: (entry: ResourceEntry) =
   return from.shrinkEach((entry) => ({ ...entry, milli: parts.get(entry) ?? 0 }));
 }
 
-function lacks(name: string, missing: number, unused: number): Rejection {
+function insufficientResources(name: string, missing: number, unused: number): Rejection {
   const [more, there] = formatExactAmounts(name, fromMilli(missing), fromMilli(unused));
   return reject('conflict', `${more} more ${name} are needed, and ${there} are there that no task uses`);
 }

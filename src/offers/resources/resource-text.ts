@@ -6,9 +6,9 @@
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { splitList, withoutComments } from '../../base/text/split-list.js';
 import * as mesos from '../../wire/gen/mesos.js';
-import { decodeJsonValue, parseWrittenJsonText } from '../../wire/json.js';
+import { decodeJsonValue, parseHandwrittenJsonText } from '../../wire/json.js';
 import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
-import { misspeltResource, mistypedResource, parseAmount } from './amount-text.js';
+import { validateResourceSpelling, validateResourceType, parseAmount } from './amount-text.js';
 import type { ResourceKind } from './resource-kind.js';
 import { fromMilli } from './resource-value.js';
 import type { ResourceEntry } from './resources.js';
@@ -35,7 +35,7 @@ export function checkResourceList(
       : resource,
   );
   const wrong = listed
-    .map(({ name, type }) => misspeltResource(name) ?? mistypedResource(name, type))
+    .map(({ name, type }) => validateResourceSpelling(name) ?? validateResourceType(name, type))
     .find(isRejection);
   return wrong ?? validateResources(listed) ?? toPostRefinement(listed);
 }
@@ -67,7 +67,7 @@ function parseEntry(token: string, defaultRole: string): mesos.Resource | Reject
 
 function parseJsonList(text: string): mesos.Resource[] | Rejection {
   const twice: string[] = [];
-  const written = parseWrittenJsonText(text, (key, line) => twice.push(`line ${line}: "${key}" is there twice`));
+  const written = parseHandwrittenJsonText(text, (key, line) => twice.push(`line ${line}: "${key}" is there twice`));
   if (isRejection(written)) return written;
   // Duplicate keys suggest two resources in one object, and the first would be lost.
   if (twice[0] !== undefined) return reject('invalid', twice[0]);

@@ -232,7 +232,7 @@ export class Resources {
    * Returns these resources with each disk's metadata taken from `original`. A volume's mount path, mode and principal
    * are not part of its identity (resource-kind.ts), so a task may specify other values than its creator did.
    */
-  describedAs(original: Resources): Resources {
+  withDiskInfoFrom(original: Resources): Resources {
     if (this.entries.every(({ kind }) => kind.disk === undefined)) return this;
     const disks = new Map<string, ResourceKind>();
     for (const { kind } of original.entries)

@@ -13,28 +13,28 @@ import { isStrictSubroleOf } from './roles.js';
 /** Validates resources in either reservation format. Returns the first error, or undefined if all are valid. */
 export function validateResources(resources: readonly mesos.Resource[]): Rejection | undefined {
   for (const resource of resources) {
-    const complaint =
-      valueComplaint(resource) ??
-      diskComplaint(resource) ??
-      reservationComplaint(resource) ??
-      sharedComplaint(resource);
-    if (complaint !== undefined) return reject('invalid', `Resource '${resource.name}' is invalid: ${complaint}`);
+    const error =
+      validateValue(resource) ??
+      validateDisk(resource) ??
+      validateReservation(resource) ??
+      validateShared(resource);
+    if (error !== undefined) return reject('invalid', `Resource '${resource.name}' is invalid: ${error}`);
   }
   return undefined;
 }
 
-function valueComplaint(resource: mesos.Resource): string | undefined {
+function validateValue(resource: mesos.Resource): string | undefined {
   if (resource.name === '') return 'its name is empty';
   const { scalar, ranges, set } = resource;
   switch (resource.type) {
     case 'SCALAR':
       if (scalar === undefined || ranges !== undefined || set !== undefined)
         return 'a SCALAR carries `scalar` and no other value';
-      return scalarComplaint(scalar.value);
+      return validateScalar(scalar.value);
     case 'RANGES':
       if (ranges === undefined || scalar !== undefined || set !== undefined)
         return 'a RANGES carries `ranges` and no other value';
-      return rangesComplaint(ranges);
+      return validateRanges(ranges);
     case 'SET':
       if (set === undefined || scalar !== undefined || ranges !== undefined)
         return 'a SET carries `set` and no other value';
@@ -44,14 +44,14 @@ function valueComplaint(resource: mesos.Resource): string | undefined {
   }
 }
 
-function scalarComplaint(value: number): string | undefined {
+function validateScalar(value: number): string | undefined {
   if (!Number.isFinite(value)) return 'its value is not a finite number';
   if (value < 0) return 'its value is negative';
   if (value > MAX_SCALAR) return `its value is above ${MAX_SCALAR}`;
   return undefined;
 }
 
-function rangesComplaint(ranges: mesos.Value_Ranges): string | undefined {
+function validateRanges(ranges: mesos.Value_Ranges): string | undefined {
   const pairs: [number, number][] = [];
   for (const { begin, end } of ranges.range ?? []) {
     // A bigint is beyond the safe integers by construction (wire/int64).
@@ -68,7 +68,7 @@ function rangesComplaint(ranges: mesos.Value_Ranges): string | undefined {
   return undefined;
 }
 
-function diskComplaint(resource: mesos.Resource): string | undefined {
+function validateDisk(resource: mesos.Resource): string | undefined {
   const disk = resource.disk;
   if (disk === undefined) return undefined;
   if (resource.name !== 'disk') return "DiskInfo belongs to the resource named 'disk' only";
@@ -89,29 +89,29 @@ function diskComplaint(resource: mesos.Resource): string | undefined {
   }
 }
 
-function reservationComplaint(resource: mesos.Resource): string | undefined {
+function validateReservation(resource: mesos.Resource): string | undefined {
   const stack = resource.reservations ?? [];
   if (stack.length > 0) {
     if (resource.role !== undefined) return '`role` and `reservations` exclude each other';
     if (resource.reservation !== undefined) return '`reservation` and `reservations` exclude each other';
-    return stackComplaint(stack);
+    return validateReservationStack(stack);
   }
   const role = resource.role ?? DEFAULT_ROLE;
-  const complaint = validateRole(role)?.message;
-  if (complaint !== undefined) return complaint;
+  const error = validateRole(role)?.message;
+  if (error !== undefined) return error;
   if (resource.reservation === undefined) return undefined;
   if (resource.reservation.type !== undefined) return '`reservation.type` belongs to the `reservations` format';
   if (resource.reservation.role !== undefined) return '`reservation.role` belongs to the `reservations` format';
   return role === DEFAULT_ROLE ? "role '*' cannot be dynamically reserved" : undefined;
 }
 
-function stackComplaint(stack: readonly mesos.Resource_ReservationInfo[]): string | undefined {
+function validateReservationStack(stack: readonly mesos.Resource_ReservationInfo[]): string | undefined {
   let below: string | undefined;
   for (const { type, role } of stack) {
     if (type === undefined || type === 'UNKNOWN') return 'a reservation has no known type';
     if (role === undefined) return 'a reservation has no role';
-    const complaint = validateRole(role)?.message;
-    if (complaint !== undefined) return complaint;
+    const error = validateRole(role)?.message;
+    if (error !== undefined) return error;
     if (role === DEFAULT_ROLE) return "role '*' cannot be reserved to";
     if (below !== undefined && type === 'STATIC') return 'only the first reservation may be STATIC';
     if (below !== undefined && !isStrictSubroleOf(role, below))
@@ -121,7 +121,7 @@ function stackComplaint(stack: readonly mesos.Resource_ReservationInfo[]): strin
   return undefined;
 }
 
-function sharedComplaint(resource: mesos.Resource): string | undefined {
+function validateShared(resource: mesos.Resource): string | undefined {
   if (resource.shared === undefined || resource.disk?.persistence !== undefined) return undefined;
   return 'only persistent volumes can be shared';
 }

@@ -153,7 +153,7 @@ export class EntryLog {
     while (this.#configurations.length > 1 && this.configurationIndex >= index) this.#configurations.pop();
     this.#handed = Math.min(this.#handed, index - 1);
     this.#stable = Math.min(this.#stable, index - 1);
-    for (const asked of this.#batches) asked.lastIndex = Math.min(asked.lastIndex, index - 1);
+    for (const pending of this.#batches) pending.lastIndex = Math.min(pending.lastIndex, index - 1);
   }
 
   /**
@@ -176,7 +176,7 @@ export class EntryLog {
   }
 
   /** Returns the entries not yet submitted to storage, and marks them as submitted. */
-  takeUnhanded(): readonly Entry[] {
+  takeUnsubmitted(): readonly Entry[] {
     const entries = this.#recent.slice(this.#handed + 1 - this.#recentFrom);
     this.#handed = this.#lastIndex;
     return entries;
@@ -190,8 +190,8 @@ export class EntryLog {
   /** `batch` and all before it are durable. */
   onPersisted(batch: number): void {
     while (this.#batches.length > 0 && (this.#batches[0]?.batch ?? 0) <= batch) {
-      const asked = present(this.#batches.shift(), 'there is a batch');
-      this.#stable = Math.max(this.#stable, asked.lastIndex);
+      const pending = present(this.#batches.shift(), 'there is a batch');
+      this.#stable = Math.max(this.#stable, pending.lastIndex);
     }
     this.#trimRecent();
   }
@@ -225,7 +225,7 @@ export class EntryLog {
     this.#recent = [];
     this.#recentBytes = 0;
     this.#configurations = [{ index, configuration }];
-    for (const asked of this.#batches) asked.lastIndex = 0;
+    for (const pending of this.#batches) pending.lastIndex = 0;
   }
 
   isConfiguredAs(configuration: Configuration): boolean {

@@ -4,17 +4,17 @@
  * a different snapshot arrives.
  */
 
-import { hearLeader, mustNotBeCommitted } from './follower.js';
+import { recordLeaderContact, assertNotCommitted } from './follower.js';
 import type { Node } from './node.js';
 import type { SnapshotChunk } from './protocol.js';
 
 export function handleSnapshotChunk(node: Node, message: SnapshotChunk): void {
-  hearLeader(node, message.from);
+  recordLeaderContact(node, message.from);
   const { snapshot, offset, data, from: to } = message;
   const answer = { kind: 'snapshot-response', to, term: node.term, snapshotId: snapshot.id } as const;
   const isObsolete = snapshot.index <= node.commit;
   const ownTerm = node.log.termAt(snapshot.index);
-  if (ownTerm !== undefined && ownTerm !== snapshot.term) mustNotBeCommitted(node, snapshot.index, snapshot.term);
+  if (ownTerm !== undefined && ownTerm !== snapshot.term) assertNotCommitted(node, snapshot.index, snapshot.term);
   if (isObsolete || ownTerm === snapshot.term) {
     node.reception = undefined;
     node.commitTo(snapshot.index);

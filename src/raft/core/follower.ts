@@ -12,7 +12,7 @@ import type { AppendRequest, Entry, Heartbeat, VoteRequest } from './protocol.js
  * Thrown when this member's log is missing entries that it acknowledged, because its directory was restored from a copy
  * or its disk lost writes. It may have lost votes too, so it must never rejoin.
  */
-export class ForgottenEntries extends AssertionError {
+export class LostEntriesError extends AssertionError {
   constructor(acknowledged: number, lastIndex: number) {
     super(`it acknowledged entries up to ${acknowledged}, and has them up to ${lastIndex}`);
   }
@@ -22,7 +22,7 @@ export class ForgottenEntries extends AssertionError {
  * Thrown when the leader's log conflicts with an entry committed here, which means that members that lost data elected
  * it. This member must stop, or its state would diverge permanently.
  */
-export class ForeignHistory extends AssertionError {
+export class DivergedLogError extends AssertionError {
   constructor(index: number, ownTerm: number | undefined, leadersTerm: number) {
     super(`entry ${index} was agreed on in term ${ownTerm}, and the leader has one of term ${leadersTerm}`);
   }
@@ -41,7 +41,7 @@ export function becomeFollower(node: Node, term: number, leader: MemberId | unde
 }
 
 /** Records a message from the current term's leader and resets the election timeout. */
-export function hearLeader(node: Node, leader: MemberId): void {
+export function recordLeaderContact(node: Node, leader: MemberId): void {
   assert(node.role.kind !== 'leader', 'one leader in a term');
   node.leaderHeardMs = node.nowMs;
   node.isLeaderLost = false;
@@ -51,7 +51,7 @@ export function hearLeader(node: Node, leader: MemberId): void {
 }
 
 export function handleAppend(node: Node, message: AppendRequest): void {
-  hearLeader(node, message.from);
+  recordLeaderContact(node, message.from);
   const { from: to, prevIndex, prevTerm, entries } = message;
   const answer = { kind: 'append-response', to, term: node.term, prevIndex, hintIndex: 0, hintTerm: 0 } as const;
   if (prevIndex < node.log.baseIndex) {
@@ -60,37 +60,37 @@ export function handleAppend(node: Node, message: AppendRequest): void {
     return;
   }
   if (!node.log.matches(prevIndex, prevTerm)) {
-    mustNotBeCommitted(node, prevIndex, prevTerm);
+    assertNotCommitted(node, prevIndex, prevTerm);
     const hintIndex = node.log.newestNotAfter(prevIndex, prevTerm);
     node.send({ ...answer, match: undefined, hintIndex, hintTerm: node.log.termAt(hintIndex) ?? 0 });
     return;
   }
-  takeOver(node, entries);
+  appendFromLeader(node, entries);
   const match = prevIndex + entries.length;
   node.commitTo(Math.min(message.commit, match));
   node.sendPersisted({ ...answer, match });
 }
 
 /** Throws if the entry at `index`, which conflicts with the leader's log, is already committed. */
-export function mustNotBeCommitted(node: Node, index: number, term: number): void {
-  if (index <= node.commit) throw new ForeignHistory(index, node.log.termAt(index), term);
+export function assertNotCommitted(node: Node, index: number, term: number): void {
+  if (index <= node.commit) throw new DivergedLogError(index, node.log.termAt(index), term);
 }
 
 /** Appends the leader's entries, truncating the log at the first conflict (thesis, figure 3.1). */
-function takeOver(node: Node, entries: readonly Entry[]): void {
+function appendFromLeader(node: Node, entries: readonly Entry[]): void {
   const at = entries.findIndex(({ index, term }) => !node.log.matches(index, term));
   if (at < 0) return;
   const conflict = entries[at] as Entry;
   if (conflict.index <= node.log.lastIndex) {
-    mustNotBeCommitted(node, conflict.index, conflict.term);
+    assertNotCommitted(node, conflict.index, conflict.term);
     node.log.truncateFrom(conflict.index);
   }
   node.log.append(entries.slice(at));
 }
 
 export function handleHeartbeat(node: Node, { from, commit, round }: Heartbeat): void {
-  hearLeader(node, from);
-  if (commit > node.log.lastIndex) throw new ForgottenEntries(commit, node.log.lastIndex);
+  recordLeaderContact(node, from);
+  if (commit > node.log.lastIndex) throw new LostEntriesError(commit, node.log.lastIndex);
   node.commitTo(commit);
   node.send({ kind: 'heartbeat-response', to: from, term: node.term, round });
 }

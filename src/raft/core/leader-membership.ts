@@ -9,33 +9,33 @@ import { isJoint, isVoter } from './configuration.js';
 import type { LeaderState } from './leader-state.js';
 import { resign } from './leader-transfer.js';
 import { appendConfiguration } from './leadership.js';
-import { changedConfiguration, leftConfiguration } from './membership.js';
+import { changedConfiguration, leaveJointConfiguration } from './membership.js';
 import type { Node } from './node.js';
 import type { MembershipChange, RefusalReason, RequestId } from './protocol.js';
 
-export function beginChange(
+export function beginMembershipChange(
   node: Node,
   leader: LeaderState,
   requestId: RequestId,
   changes: readonly MembershipChange[],
 ): void {
-  const obstacle = findObstacle(node, leader, changes);
-  const next = obstacle === undefined ? changedConfiguration(node.configuration, changes) : undefined;
+  const reason = findBlockingReason(node, leader, changes);
+  const next = reason === undefined ? changedConfiguration(node.configuration, changes) : undefined;
   if (next === undefined || isRejection(next)) {
-    node.refuse(requestId, obstacle ?? 'invalid');
+    node.refuse(requestId, reason ?? 'invalid');
     return;
   }
   leader.change = { requestId, index: appendConfiguration(node, leader, next) };
 }
 
-function findObstacle(
+function findBlockingReason(
   node: Node,
   leader: LeaderState,
   changes: readonly MembershipChange[],
 ): RefusalReason | undefined {
   if (leader.transfer !== undefined) return 'transferring';
-  const isSettled = node.log.configurationIndex <= node.commit && !isJoint(node.configuration);
-  if (!isSettled || node.commit < leader.firstIndex || leader.change !== undefined) return 'busy';
+  const isStable = node.log.configurationIndex <= node.commit && !isJoint(node.configuration);
+  if (!isStable || node.commit < leader.firstIndex || leader.change !== undefined) return 'busy';
   const lags = (id: string) =>
     node.log.lastIndex - (leader.progress.get(id)?.match ?? node.log.lastIndex) > node.limits.maxPromotionLag;
   return changes.some((change) => change.kind === 'promote' && lags(change.id)) ? 'lagging' : undefined;
@@ -46,7 +46,7 @@ export function advanceMembership(node: Node, leader: LeaderState): boolean {
   const { configurationIndex } = node.log;
   if (configurationIndex > node.commit || node.commit < leader.firstIndex) return true;
   if (isJoint(node.configuration)) {
-    const index = appendConfiguration(node, leader, leftConfiguration(node.configuration));
+    const index = appendConfiguration(node, leader, leaveJointConfiguration(node.configuration));
     if (leader.change !== undefined) leader.change.index = index;
     return true;
   }

@@ -81,10 +81,10 @@ export function handleSnapshotResponse(node: Node, leader: LeaderState, message:
 export function retrySnapshot(node: Node, to: MemberId, progress: Progress): void {
   const { transfer } = progress;
   if (transfer === undefined) return;
-  const patienceMs = RESEND_AFTER_HEARTBEATS * node.timing.heartbeatMs;
-  if (transfer.failedMs !== undefined && node.nowMs - transfer.failedMs >= patienceMs)
+  const retryAfterMs = RESEND_AFTER_HEARTBEATS * node.timing.heartbeatMs;
+  if (transfer.failedMs !== undefined && node.nowMs - transfer.failedMs >= retryAfterMs)
     beginSnapshot(node, to, progress);
-  else if (transfer.sentMs !== undefined && node.nowMs - transfer.sentMs >= patienceMs) readChunk(node, to, progress);
+  else if (transfer.sentMs !== undefined && node.nowMs - transfer.sentMs >= retryAfterMs) readChunk(node, to, progress);
 }
 
 /** Cancels the snapshot transfer to `id`, or all transfers if `id` is omitted. */

@@ -35,20 +35,20 @@ export function advanceTransfer(node: Node, leader: LeaderState): void {
   }
   if (transfer.isSent || leader.progress.get(transfer.to)?.match !== node.log.lastIndex) return;
   transfer.isSent = true;
-  tellToCampaign(node, leader, transfer.to);
+  sendTimeoutNow(node, leader, transfer.to);
 }
 
 /** Steps down. The most up-to-date voter is asked to campaign, provided that it has all committed entries. */
 export function resign(node: Node, leader: LeaderState): void {
   const matchOf = (id: MemberId) => leader.progress.get(id)?.match ?? 0;
-  const heir = votersOf(node.configuration)
+  const successor = votersOf(node.configuration)
     .filter((id) => id !== node.id && matchOf(id) >= node.commit)
     .sort((a, b) => matchOf(b) - matchOf(a))[0];
-  if (heir !== undefined) tellToCampaign(node, leader, heir);
+  if (successor !== undefined) sendTimeoutNow(node, leader, successor);
   becomeFollower(node, node.term, undefined);
 }
 
-function tellToCampaign(node: Node, leader: LeaderState, to: MemberId): void {
+function sendTimeoutNow(node: Node, leader: LeaderState, to: MemberId): void {
   leader.mayLease = false;
   node.send({ kind: 'timeout-now', to, term: node.term });
 }

@@ -15,7 +15,7 @@ import type { LeaderState } from './leader-state.js';
 import { advanceTransfer } from './leader-transfer.js';
 import type { Node } from './node.js';
 import type { AppendResponse, HeartbeatResponse, RequestId } from './protocol.js';
-import { sendAll, sendEmpty } from './replication.js';
+import { replicateTo, sendEmptyAppend } from './replication.js';
 
 /** Appends a proposal's entries consecutively, or rejects it. */
 export function propose(node: Node, leader: LeaderState, requestId: RequestId, data: readonly Uint8Array[]): void {
@@ -61,7 +61,7 @@ export function handleHeartbeatResponse(node: Node, leader: LeaderState, { from,
   retrySnapshot(node, from, progress);
   // If the last append was lost, no later append would reveal it.
   const isBehind = progress.state === 'replicate' && progress.match < node.log.lastIndex;
-  if (progress.maybeLost(round) && isBehind) sendEmpty(node, from, progress);
+  if (progress.maybeLost(round) && isBehind) sendEmptyAppend(node, from, progress);
 }
 
 /** Schedules a heartbeat round if one is due, and steps down if no quorum has responded recently. */
@@ -81,7 +81,7 @@ export function flushLeader(node: Node, leader: LeaderState): void {
   answerReads(node, leader);
   advanceTransfer(node, leader);
   if (leader.needsRound) beginRound(node, leader);
-  for (const [id, progress] of leader.progress) sendAll(node, id, progress);
+  for (const [id, progress] of leader.progress) replicateTo(node, id, progress);
 }
 
 /**

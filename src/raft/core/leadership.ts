@@ -33,13 +33,13 @@ export function becomeLeader(node: Node): void {
   node.isLeaderLost = false;
   node.isNeeded = false;
   node.reception = undefined;
-  followConfiguration(node, leader);
-  appendOwn(node, { kind: 'no-op' });
+  syncProgress(node, leader);
+  appendLeaderEntry(node, { kind: 'no-op' });
   answerTransfer(node);
 }
 
 /** Appends one entry in the current term and returns its index. */
-export function appendOwn(node: Node, body: EntryBody): number {
+export function appendLeaderEntry(node: Node, body: EntryBody): number {
   const index = node.log.lastIndex + 1;
   node.log.append([{ index, term: node.term, body }]);
   return index;
@@ -47,13 +47,13 @@ export function appendOwn(node: Node, body: EntryBody): number {
 
 /** Appends a configuration, which takes effect immediately (thesis, 4.1), and returns its index. */
 export function appendConfiguration(node: Node, leader: LeaderState, configuration: Configuration): number {
-  const index = appendOwn(node, { kind: 'configuration', configuration });
-  followConfiguration(node, leader);
+  const index = appendLeaderEntry(node, { kind: 'configuration', configuration });
+  syncProgress(node, leader);
   return index;
 }
 
 /** Adds and removes progress trackers to match the current configuration. */
-function followConfiguration(node: Node, leader: LeaderState): void {
+function syncProgress(node: Node, leader: LeaderState): void {
   const receivers = new Set(receiversOf(node.configuration));
   for (const id of leader.progress.keys())
     if (!receivers.has(id)) {

@@ -29,7 +29,7 @@ export function changedConfiguration(
 }
 
 /** Returns the final configuration that follows a committed joint one. */
-export function leftConfiguration(joint: Configuration): Configuration {
+export function leaveJointConfiguration(joint: Configuration): Configuration {
   const remains = (member: Member) => joint.voters.includes(member.id) || joint.learners.includes(member.id);
   const left = { ...joint, outgoing: [], members: joint.members.filter(remains) };
   assertConfiguration(left);

@@ -36,7 +36,7 @@ export interface Campaign {
 export type Role = { readonly kind: 'follower' } | Campaign | LeaderState;
 
 /** The snapshot that a leader is sending to this member. */
-export interface Reception {
+export interface IncomingSnapshot {
   readonly info: SnapshotInfo;
   /** Number of bytes submitted to storage so far. */
   offset: number;
@@ -74,7 +74,7 @@ export class Node {
   isNeeded = false;
   /** False while the host process must not lead, as when its main thread hangs or it is shutting down. */
   mayCampaign = true;
-  reception: Reception | undefined;
+  reception: IncomingSnapshot | undefined;
   /** A leadership transfer that this member started, kept until the next leader is known. */
   transferAsked: { readonly requestId: RequestId; readonly to: MemberId } | undefined;
 
@@ -156,7 +156,7 @@ export class Node {
    * so staggering them by voter order avoids split votes faster than random timeouts. Later timeouts are random as
    * usual.
    */
-  awaitTurn(leader: MemberId): void {
+  setStaggeredDeadline(leader: MemberId): void {
     const { lostMinMs, lostMaxMs, lostTurnMs } = this.timing;
     const voters = votersOf(this.configuration).filter((id) => id !== leader);
     const turn = voters.includes(this.id) ? voters.indexOf(this.id) : voters.length;
@@ -224,7 +224,7 @@ export class Node {
   }
 
   #takeBatch(): PersistBatch | undefined {
-    const entries = this.log.takeUnhanded();
+    const entries = this.log.takeUnsubmitted();
     const isEmpty = entries.length === 0 && !this.#isHardStateDirty && this.#chunk === undefined;
     if (isEmpty && this.#install === undefined) return undefined;
     this.#lastBatch += 1;

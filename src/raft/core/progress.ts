@@ -117,15 +117,15 @@ export class Progress {
 
   /** Records that the follower has all entries up to `match`. Returns whether the match index advanced. */
   maybeAdvance(match: number): boolean {
-    const isNews = match > this.match;
-    if (isNews) this.match = match;
+    const hasAdvanced = match > this.match;
+    if (hasAdvanced) this.match = match;
     this.#next = Math.max(this.#next, match + 1);
     this.#isProbing = false;
     let done = 0;
     while (done < this.#inflights.length && (this.#inflights[done] as Inflight).lastIndex <= match)
       this.#inflightBytes -= (this.#inflights[done++] as Inflight).bytes;
     if (done > 0) this.#inflights = this.#inflights.slice(done);
-    return isNews;
+    return hasAdvanced;
   }
 
   /**

@@ -16,7 +16,7 @@ import { isMember } from './configuration.js';
 import { becomeFollower, handleAppend, handleHeartbeat, handleVoteRequest } from './follower.js';
 import { handleSnapshotChunk } from './follower-snapshots.js';
 import { flushLeader, handleAppendResponse, handleHeartbeatResponse, propose, tickLeader } from './leader.js';
-import { beginChange } from './leader-membership.js';
+import { beginMembershipChange } from './leader-membership.js';
 import { addRead } from './leader-reads.js';
 import { handleSnapshotOpened, handleSnapshotRead, handleSnapshotResponse } from './leader-snapshots.js';
 import type { LeaderState } from './leader-state.js';
@@ -120,7 +120,7 @@ class StateMachine implements RaftCore {
         return;
       case 'candidacy':
         node.mayCampaign = event.isAllowed;
-        if (!event.isAllowed) this.#leaveOffice();
+        if (!event.isAllowed) this.#stepDown();
         return;
       case 'peer-disconnected':
         this.#handleDisconnected(event.id);
@@ -150,7 +150,7 @@ class StateMachine implements RaftCore {
   }
 
   /** Steps down as leader, or abandons a campaign that votes in flight could still win. */
-  #leaveOffice(): void {
+  #stepDown(): void {
     const node = this.#node;
     if (node.role.kind === 'leader') resign(node, node.role);
     else if (node.role.kind !== 'follower') becomeFollower(node, node.term, undefined);
@@ -164,7 +164,7 @@ class StateMachine implements RaftCore {
     }
     if (event.kind === 'propose') propose(this.#node, leader, event.requestId, event.data);
     else if (event.kind === 'transfer') beginTransfer(this.#node, leader, event.requestId, event.to);
-    else beginChange(this.#node, leader, event.requestId, event.changes);
+    else beginMembershipChange(this.#node, leader, event.requestId, event.changes);
   }
 
   /** Starts a linearizable read. A follower forwards it to the leader, and the shell is responsible for the timeout. */
@@ -188,7 +188,7 @@ class StateMachine implements RaftCore {
     node.isLeaderLost = true;
     node.lostCampaigns = 0;
     node.leader = undefined;
-    node.awaitTurn(id);
+    node.setStaggeredDeadline(id);
   }
 
   #handleMessage(message: Message): void {

@@ -15,15 +15,15 @@ import type { Entry } from './protocol.js';
  * Sends as many entries as the follower's window allows. Sends an empty append if a probe or commit update is still
  * needed.
  */
-export function sendAll(node: Node, to: MemberId, progress: Progress): void {
+export function replicateTo(node: Node, to: MemberId, progress: Progress): void {
   while (!progress.isPaused && progress.next <= node.log.lastIndex && sendAppend(node, to, progress)) {}
   const isBehind = progress.state === 'probe' && progress.match < node.log.lastIndex && !progress.isPaused;
   const isUninformed = progress.state === 'replicate' && progress.sentCommit < node.commit;
-  if (isBehind || isUninformed) sendEmpty(node, to, progress);
+  if (isBehind || isUninformed) sendEmptyAppend(node, to, progress);
 }
 
 /** Sends an empty append, which probes the follower's log and carries the commit index. */
-export function sendEmpty(node: Node, to: MemberId, progress: Progress): void {
+export function sendEmptyAppend(node: Node, to: MemberId, progress: Progress): void {
   if (node.log.termAt(progress.next - 1) === undefined) beginSnapshot(node, to, progress);
   else sendEntries(node, to, progress, []);
 }
@@ -34,7 +34,7 @@ function sendAppend(node: Node, to: MemberId, progress: Progress): boolean {
   const isReachable = log.termAt(progress.next - 1) !== undefined;
   const entries = isReachable ? log.entriesFrom(progress.next, limits.maxAppendBytes) : 'compacted';
   if (entries === 'compacted') beginSnapshot(node, to, progress);
-  else if (entries === 'on-disk') askDisk(node, to, progress);
+  else if (entries === 'on-disk') requestLogRead(node, to, progress);
   else sendEntries(node, to, progress, entries);
   return typeof entries !== 'string';
 }
@@ -50,7 +50,7 @@ function sendEntries(node: Node, to: MemberId, progress: Progress, entries: read
   progress.onSent(prevIndex + entries.length, bytes, round);
 }
 
-function askDisk(node: Node, to: MemberId, progress: Progress): void {
+function requestLogRead(node: Node, to: MemberId, progress: Progress): void {
   progress.isReading = true;
   const { lastIndex: toIndex } = node.log;
   const maxBytes = node.limits.maxAppendBytes;

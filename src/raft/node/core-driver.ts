@@ -11,7 +11,7 @@ import type { RaftCore } from '../core/raft-core.js';
 import type { LogRequest } from '../sqlite/protocol.js';
 
 /** Effects that notify the core's owner, as opposed to those for storage or the transport. */
-export type NewsEffect = Extract<
+export type NotificationEffect = Extract<
   RaftEffect,
   { kind: 'proposed' | 'dropped' | 'refused' | 'read-ready' | 'changed' | 'transferred' | 'leadership' | 'configured' }
 >;
@@ -19,9 +19,9 @@ export type NewsEffect = Extract<
 export interface CoreDriverOptions {
   readonly core: RaftCore;
   readonly clock: Clock;
-  askLog(request: LogRequest): void;
+  sendToLogWorker(request: LogRequest): void;
   send(message: Message): void;
-  onNews(effect: NewsEffect): void;
+  onNotification(effect: NotificationEffect): void;
   /** Called if the core throws. The member must stop. */
   onFatal(error: unknown): void;
 }
@@ -30,7 +30,7 @@ export class CoreDriver {
   readonly #options: CoreDriverOptions;
   readonly #loop: CoreLoop<RaftEvent, RaftEffect>;
   #waiting: { readonly batch: number; readonly message: Message }[] = [];
-  #askedBatch = 0;
+  #submittedBatch = 0;
   #durableBatch = 0;
 
   constructor(options: CoreDriverOptions) {
@@ -74,37 +74,37 @@ export class CoreDriver {
         this.#send(effect);
         return;
       case 'commit':
-        this.#options.askLog({ kind: 'apply', index: effect.index });
+        this.#options.sendToLogWorker({ kind: 'apply', index: effect.index });
         return;
       case 'read-log': {
         const { to, fromIndex, toIndex, maxBytes } = effect;
-        this.#options.askLog({ kind: 'read-log', to, fromIndex, toIndex, maxBytes });
+        this.#options.sendToLogWorker({ kind: 'read-log', to, fromIndex, toIndex, maxBytes });
         return;
       }
       case 'open-snapshot':
-        this.#options.askLog({ kind: 'open-snapshot', to: effect.to });
+        this.#options.sendToLogWorker({ kind: 'open-snapshot', to: effect.to });
         return;
       case 'read-snapshot': {
         const { to, snapshotId, offset, maxBytes } = effect;
-        this.#options.askLog({ kind: 'read-snapshot', to, snapshotId, offset, maxBytes });
+        this.#options.sendToLogWorker({ kind: 'read-snapshot', to, snapshotId, offset, maxBytes });
         return;
       }
       case 'close-snapshot':
-        this.#options.askLog({ kind: 'close-snapshot', snapshotId: effect.snapshotId });
+        this.#options.sendToLogWorker({ kind: 'close-snapshot', snapshotId: effect.snapshotId });
         return;
       default:
-        this.#options.onNews(effect);
+        this.#options.onNotification(effect);
     }
   }
 
   #persist(batch: PersistBatch): void {
-    this.#askedBatch = batch.batch;
-    this.#options.askLog({ kind: 'persist', batch });
+    this.#submittedBatch = batch.batch;
+    this.#options.sendToLogWorker({ kind: 'persist', batch });
   }
 
   #send(effect: Extract<RaftEffect, { kind: 'send' }>): void {
-    if (effect.type === 'afterPersist' && this.#durableBatch < this.#askedBatch)
-      this.#waiting.push({ batch: this.#askedBatch, message: effect.message });
+    if (effect.type === 'afterPersist' && this.#durableBatch < this.#submittedBatch)
+      this.#waiting.push({ batch: this.#submittedBatch, message: effect.message });
     else this.#options.send(effect.message);
   }
 }

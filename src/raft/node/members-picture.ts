@@ -1,10 +1,10 @@
 /** Builds the member list as seen by this member. Pure. */
 import type { Configuration, MemberId } from '../core/configuration.js';
 import type { RaftStatus } from '../core/raft-core.js';
-import type { Announced } from './membership.js';
-import type { MemberPicture, MembersPicture } from './protocol.js';
+import type { AnnouncedMemberInfo } from './membership.js';
+import type { RaftMemberView, RaftMembersView } from './protocol.js';
 
-export interface MembersQuestion {
+export interface MembersViewInput {
   readonly configuration: Configuration;
   readonly status: RaftStatus | undefined;
   readonly selfId: MemberId;
@@ -12,27 +12,27 @@ export interface MembersQuestion {
   readonly connected: ReadonlySet<MemberId>;
   /** The connected members whose connection does not use TLS. */
   readonly inClear: ReadonlySet<MemberId>;
-  readonly announced: ReadonlyMap<MemberId, Announced>;
+  readonly announced: ReadonlyMap<MemberId, AnnouncedMemberInfo>;
   readonly nowMs: number;
 }
 
-export function describeMembers(question: MembersQuestion): MembersPicture {
-  const { configuration, status, clusterId } = question;
+export function describeMembers(input: MembersViewInput): RaftMembersView {
+  const { configuration, status, clusterId } = input;
   return {
     clusterId,
     term: status?.term ?? 0,
     commit: status?.commit ?? 0,
     lastIndex: status?.lastIndex ?? 0,
     members: configuration.members
-      .map(({ id, name, address }) => ({ id, name, address, ...describe(question, id) }))
+      .map(({ id, name, address }) => ({ id, name, address, ...describe(input, id) }))
       .sort((a, b) => (a.name < b.name ? -1 : 1)),
   };
 }
 
 function describe(
-  { configuration, status, selfId, connected, inClear, announced, nowMs }: MembersQuestion,
+  { configuration, status, selfId, connected, inClear, announced, nowMs }: MembersViewInput,
   id: MemberId,
-): Omit<MemberPicture, 'id' | 'name' | 'address'> {
+): Omit<RaftMemberView, 'id' | 'name' | 'address'> {
   const follower = status?.followers.get(id);
   const isSelf = id === selfId;
   const isConnected = isSelf || connected.has(id);
@@ -50,7 +50,7 @@ function describe(
   };
 }
 
-function roleOf({ voters, learners }: Configuration, id: MemberId): MemberPicture['role'] {
+function roleOf({ voters, learners }: Configuration, id: MemberId): RaftMemberView['role'] {
   if (voters.includes(id)) return 'voter';
   return learners.includes(id) ? 'learner' : 'leaving';
 }

@@ -17,8 +17,8 @@ import type {
   BootstrapEvent,
   BootstrapMessage,
   Followers,
-  Introduction,
-  Standing,
+  PeerAnnouncement,
+  BootstrapState,
 } from '../core/bootstrap/protocol.js';
 import {
   type Configuration,
@@ -35,7 +35,7 @@ import type { NamedAddress, RaftSettings } from './settings.js';
 
 const MAX_REQUESTS = 100;
 /** Maximum number of non-members that are dialled back at a time. */
-const MAX_STRANGERS = 16;
+const MAX_DIALED_NON_MEMBERS = 16;
 
 export interface MembershipOptions {
   readonly settings: RaftSettings;
@@ -43,8 +43,8 @@ export interface MembershipOptions {
   readonly transport: Pick<Transport, 'introduce' | 'sendBootstrap' | 'setAddresses'>;
   /** Generates a new cluster id. */
   newId(): string;
-  /** Persists the bootstrap state. The owner confirms with `onStandingKept`. */
-  keepStanding(standing: Standing, configuration: Configuration | undefined): void;
+  /** Persists the bootstrap state. The owner confirms with `onBootstrapStatePersisted`. */
+  persistBootstrapState(standing: BootstrapState, configuration: Configuration | undefined): void;
   /** Starts the Raft core, once the directory belongs to a cluster. */
   start(clusterId: string, configuration: Configuration): void;
   /** Submits a change to the Raft core. The owner responds with `onChanged` or `onRefused`. */
@@ -58,13 +58,13 @@ export interface MembershipOptions {
 }
 
 /** The feature level, client API address and version that a member has announced. */
-export type Announced = Pick<Introduction, 'features' | 'apiAddress' | 'version'>;
+export type AnnouncedMemberInfo = Pick<PeerAnnouncement, 'features' | 'apiAddress' | 'version'>;
 
 export class Membership {
   readonly #options: MembershipOptions;
   /** The latest status of each connected peer. */
-  readonly #introductions = new Map<MemberId, Introduction>();
-  readonly #announced = new Map<MemberId, Announced>();
+  readonly #connectedPeers = new Map<MemberId, PeerAnnouncement>();
+  readonly #announced = new Map<MemberId, AnnouncedMemberInfo>();
   #self: Member | undefined;
   #clusterId: string | undefined;
   #bootstrap: CoreLoop<BootstrapEvent, BootstrapEffect> | undefined;
@@ -87,7 +87,7 @@ export class Membership {
   }
 
   /** The last announcement of each member, including disconnected ones. */
-  get announced(): ReadonlyMap<MemberId, Announced> {
+  get announced(): ReadonlyMap<MemberId, AnnouncedMemberInfo> {
     return this.#announced;
   }
 
@@ -117,8 +117,8 @@ export class Membership {
     });
     this.#bootstrap = bootstrap;
     bootstrap.tick();
-    for (const introduction of this.#introductions.values()) bootstrap.post({ kind: 'introduction', introduction });
-    this.#followAddresses();
+    for (const introduction of this.#connectedPeers.values()) bootstrap.post({ kind: 'introduction', introduction });
+    this.#updateAddresses();
   }
 
   stop(): void {
@@ -129,41 +129,41 @@ export class Membership {
   /* ------------------------------------------------------------ operators */
 
   add(requestId: number, peer: NamedAddress): void {
-    this.#ask({ kind: 'add', requestId, peer });
+    this.#submit({ kind: 'add', requestId, peer });
   }
 
   remove(requestId: number, name: string): void {
-    this.#ask({ kind: 'remove', requestId, name });
+    this.#submit({ kind: 'remove', requestId, name });
   }
 
-  #ask(event: Extract<AdmissionEvent, { readonly requestId: number }>): void {
+  #submit(event: Extract<AdmissionEvent, { readonly requestId: number }>): void {
     if (this.#admission !== undefined) this.#admission.post(event);
     else this.#options.answer(event.requestId, errorOfRefusal(this.#isLeader ? 'busy' : 'not-leader'));
   }
 
   /* ------------------------------------------------------------ transport, storage and core events */
 
-  onIntroduction(introduction: Introduction): void {
+  onIntroduction(introduction: PeerAnnouncement): void {
     const { id } = introduction.member;
-    this.#introductions.set(id, introduction);
+    this.#connectedPeers.set(id, introduction);
     this.#announced.set(id, introduction);
-    this.#followAddresses();
+    this.#updateAddresses();
     this.#bootstrap?.post({ kind: 'introduction', introduction });
     this.#admission?.post({ kind: 'introduction', introduction });
   }
 
-  onBootstrapMessage(from: Introduction, message: BootstrapMessage): void {
+  onBootstrapMessage(from: PeerAnnouncement, message: BootstrapMessage): void {
     this.#bootstrap?.post({ kind: 'message', from, message });
   }
 
   onDisconnected(id: MemberId): void {
-    this.#introductions.delete(id);
-    this.#followAddresses();
+    this.#connectedPeers.delete(id);
+    this.#updateAddresses();
     this.#bootstrap?.post({ kind: 'disconnected', id });
     this.#admission?.post({ kind: 'disconnected', id });
   }
 
-  onStandingKept(): void {
+  onBootstrapStatePersisted(): void {
     this.#bootstrap?.post({ kind: 'standing-kept' });
   }
 
@@ -172,14 +172,14 @@ export class Membership {
     this.#configurationIndex = index;
     this.#bootstrap?.post({ kind: 'configured', configuration });
     this.#admission?.post({ kind: 'configured', configuration, index });
-    this.#followAddresses();
+    this.#updateAddresses();
   }
 
   onLeadership({ role, isReady, leader }: Leadership): void {
     this.#isLeader = role === 'leader';
     if (this.#knowsLeader !== (leader !== undefined)) {
       this.#knowsLeader = leader !== undefined;
-      this.#followAddresses();
+      this.#updateAddresses();
     }
     if (this.#isLeader && isReady) this.#admission ??= this.#beginAdmission();
     if (this.#isLeader) return;
@@ -204,7 +204,7 @@ export class Membership {
     const options = this.#options;
     switch (effect.kind) {
       case 'keep-standing':
-        options.keepStanding(effect.standing, effect.configuration);
+        options.persistBootstrapState(effect.standing, effect.configuration);
         return;
       case 'send':
         options.transport.sendBootstrap(effect.to, effect.message);
@@ -245,7 +245,7 @@ export class Membership {
       onFatal: (error) => onFailed(error),
     });
     admission.tick();
-    for (const introduction of this.#introductions.values()) admission.post({ kind: 'introduction', introduction });
+    for (const introduction of this.#connectedPeers.values()) admission.post({ kind: 'introduction', introduction });
     return admission;
   }
 
@@ -262,7 +262,7 @@ export class Membership {
         return;
       case 'expect':
         this.#expected = effect.addresses;
-        this.#followAddresses();
+        this.#updateAddresses();
         return;
       case 'answer':
         options.answer(
@@ -285,18 +285,18 @@ export class Membership {
    * connected non-members, since messages flow only from the dialling side. While no leader is known, the command-line
    * addresses are included too, because all addresses may have changed at once.
    */
-  #followAddresses(): void {
+  #updateAddresses(): void {
     const { settings, transport } = this.#options;
     const self = this.#self;
     const addresses = new Set(this.#configuration.members.map(({ address }) => address));
     for (const address of this.#expected) addresses.add(address);
-    for (const { member } of this.#introductions.values())
+    for (const { member } of this.#connectedPeers.values())
       if (isMember(this.#configuration, member.id)) addresses.add(member.address);
     if (!this.#knowsLeader || self === undefined || !isMember(this.#configuration, self.id)) {
       for (const { address } of settings.peers ?? []) addresses.add(address);
       if (settings.join !== undefined) addresses.add(settings.join);
     }
-    for (const address of this.#strangers()) addresses.add(address);
+    for (const address of this.#nonMemberAddresses()) addresses.add(address);
     addresses.delete(self?.address ?? '');
     transport.setAddresses([...addresses].filter((address) => address !== ''));
   }
@@ -305,10 +305,10 @@ export class Membership {
    * Returns the addresses of connected non-members. This includes removed members and those of other clusters, which
    * must receive a refusal.
    */
-  #strangers(): readonly string[] {
-    return [...this.#introductions.values()]
+  #nonMemberAddresses(): readonly string[] {
+    return [...this.#connectedPeers.values()]
       .filter(({ member }) => !isMember(this.#configuration, member.id))
       .map(({ member }) => member.address)
-      .slice(0, MAX_STRANGERS);
+      .slice(0, MAX_DIALED_NON_MEMBERS);
   }
 }

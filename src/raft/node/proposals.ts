@@ -17,7 +17,7 @@ export type ProposalOutcome =
   /** Another leader's entry overwrote the proposal, so it did not take effect. */
   | { readonly requestId: number; readonly kind: 'replaced' };
 
-export class Proposals {
+export class PendingProposals {
   /**
    * Pending proposals by log index, ascending. A leader's indexes only grow, and dropped proposals are removed before a
    * new term adds any.
@@ -62,9 +62,9 @@ export class Proposals {
    */
   installed(index: number): readonly number[] {
     this.#applied = Math.max(this.#applied, index);
-    const untold = [...this.#waiting].filter(([at]) => at <= index);
-    for (const [at] of untold) this.#waiting.delete(at);
-    return untold.map(([, { requestId }]) => requestId);
+    const covered = [...this.#waiting].filter(([at]) => at <= index);
+    for (const [at] of covered) this.#waiting.delete(at);
+    return covered.map(([, { requestId }]) => requestId);
   }
 
   /** Returns true if `index` is already applied. Otherwise queues the read. */

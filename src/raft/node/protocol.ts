@@ -7,7 +7,7 @@ import type { PlainError } from '../../base/plain-error.js';
 import type { NodeIdentity } from '../../security/identity.js';
 import type { MemberId } from '../core/configuration.js';
 import type { Leadership } from '../core/protocol.js';
-import type { Notice } from '../sqlite/protocol.js';
+import type { StateMachineNotice } from '../sqlite/protocol.js';
 
 export type HostRequest =
   /** Proposes one entry. Rejected unless every member has announced at least the feature level `features`. */
@@ -54,11 +54,11 @@ export type HostReply =
   | { readonly kind: 'done'; readonly requestId: number }
   | { readonly kind: 'state'; readonly requestId: number; readonly index: number; readonly state: Uint8Array }
   | { readonly kind: 'queried'; readonly requestId: number; readonly data: Uint8Array }
-  | { readonly kind: 'members'; readonly requestId: number; readonly members: MembersPicture }
+  | { readonly kind: 'members'; readonly requestId: number; readonly members: RaftMembersView }
   | { readonly kind: 'snapshot-saved'; readonly requestId: number; readonly index: number; readonly sizeBytes: number }
   | { readonly kind: 'refused'; readonly requestId: number; readonly error: PlainError }
   /** Sent whenever the leadership status changes. */
-  | { readonly kind: 'leadership'; readonly picture: LeadershipPicture }
+  | { readonly kind: 'leadership'; readonly picture: LeadershipView }
   /**
    * State that every member's main thread mirrors. Sent in full before `opened` and after a snapshot, then as deltas
    * ahead of the corresponding results.
@@ -74,7 +74,7 @@ export type HostReply =
   /** The final message. `error` is set after a fatal failure, and undefined after `close`. */
   | { readonly kind: 'ended'; readonly error: PlainError | undefined };
 
-export interface LeadershipPicture extends Leadership {
+export interface LeadershipView extends Leadership {
   readonly memberId: MemberId;
   /** Undefined until this directory belongs to a cluster. */
   readonly clusterId: string | undefined;
@@ -86,10 +86,10 @@ export interface LeadershipPicture extends Leadership {
   /** Number of voting members. */
   readonly voters: number;
   /** The state machine's latest notice, such as the leader's address, with the term of the entry that set it. */
-  readonly notice: Notice;
+  readonly notice: StateMachineNotice;
 }
 
-export interface MemberPicture {
+export interface RaftMemberView {
   readonly id: MemberId;
   readonly name: string;
   readonly address: string;
@@ -110,10 +110,10 @@ export interface MemberPicture {
   readonly version?: string | undefined;
 }
 
-export interface MembersPicture {
+export interface RaftMembersView {
   readonly clusterId: string | undefined;
   readonly term: number;
   readonly commit: number;
   readonly lastIndex: number;
-  readonly members: readonly MemberPicture[];
+  readonly members: readonly RaftMemberView[];
 }

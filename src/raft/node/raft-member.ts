@@ -12,11 +12,11 @@ import { openWorker } from '../../base/system/worker.js';
 import type { NodeIdentity } from '../../security/identity.js';
 import type { MemberId } from '../core/configuration.js';
 import { transferable } from '../sqlite/pack.js';
-import type { HostReply, HostRequest, KeysRenewal, LeadershipPicture, MembersPicture } from './protocol.js';
+import type { HostReply, HostRequest, KeysRenewal, LeadershipView, RaftMembersView } from './protocol.js';
 import type { RaftSettings } from './settings.js';
 
 export interface RaftMemberObserver {
-  onLeadership(picture: LeadershipPicture): void;
+  onLeadership(picture: LeadershipView): void;
   /**
    * Receives the state machine's shared state, in full or as a delta, in log order and before the corresponding
    * results.
@@ -50,12 +50,12 @@ const SNAPSHOT_TIMEOUT_MS = 10 * 60_000;
 const MEMBERSHIP_TIMEOUT_MS = 60_000;
 const CLOSE_TIMEOUT_MS = 10_000;
 
-type Answer = Extract<HostReply, { readonly requestId: number }>;
-type Asked = Extract<HostRequest, { readonly requestId: number }>;
-type Question<Kind extends Asked['kind']> = Omit<Extract<Asked, { readonly kind: Kind }>, 'requestId' | 'kind'>;
+type WorkerResponse = Extract<HostReply, { readonly requestId: number }>;
+type WorkerRequest = Extract<HostRequest, { readonly requestId: number }>;
+type RequestFields<Kind extends WorkerRequest['kind']> = Omit<Extract<WorkerRequest, { readonly kind: Kind }>, 'requestId' | 'kind'>;
 
 interface Pending {
-  readonly resolve: (answer: Answer) => void;
+  readonly resolve: (response: WorkerResponse) => void;
   readonly reject: (error: MesoError) => void;
   readonly timer: NodeJS.Timeout;
   readonly changes: boolean;
@@ -109,42 +109,42 @@ export class RaftMember {
     // Copy the data. A small Buffer is a view of Node's 8 KiB pool, all of which would be cloned and retained with the
     // entry.
     const own = new Uint8Array(data);
-    const answer = await this.#ask('propose', { data: own, features }, PROPOSE_TIMEOUT_MS, true);
-    return expect(answer, 'result');
+    const response = await this.#request('propose', { data: own, features }, PROPOSE_TIMEOUT_MS, true);
+    return expect(response, 'result');
   }
 
   async readBarrier(): Promise<void> {
-    await this.#ask('read-barrier', {}, READ_TIMEOUT_MS);
+    await this.#request('read-barrier', {}, READ_TIMEOUT_MS);
   }
 
   async readState(): Promise<{ readonly index: number; readonly state: Uint8Array }> {
-    return expect(await this.#ask('read-state', {}, STATE_TIMEOUT_MS), 'state');
+    return expect(await this.#request('read-state', {}, STATE_TIMEOUT_MS), 'state');
   }
 
   /** Queries the local state machine. The result is linearizable after a `readBarrier`. */
   async query(data: Uint8Array): Promise<Uint8Array> {
-    return expect(await this.#ask('query', { data }, READ_TIMEOUT_MS), 'queried').data;
+    return expect(await this.#request('query', { data }, READ_TIMEOUT_MS), 'queried').data;
   }
 
-  async members(): Promise<MembersPicture> {
-    return expect(await this.#ask('members', {}, READ_TIMEOUT_MS), 'members').members;
+  async members(): Promise<RaftMembersView> {
+    return expect(await this.#request('members', {}, READ_TIMEOUT_MS), 'members').members;
   }
 
   async addMember(name: string, address: string): Promise<void> {
     const timeoutMs = MEMBERSHIP_TIMEOUT_MS;
-    await this.#ask('add-member', { name, address, timeoutMs }, timeoutMs + READ_TIMEOUT_MS, true);
+    await this.#request('add-member', { name, address, timeoutMs }, timeoutMs + READ_TIMEOUT_MS, true);
   }
 
   async removeMember(name: string): Promise<void> {
-    await this.#ask('remove-member', { name }, MEMBERSHIP_TIMEOUT_MS, true);
+    await this.#request('remove-member', { name }, MEMBERSHIP_TIMEOUT_MS, true);
   }
 
   async transfer(name: string): Promise<void> {
-    await this.#ask('transfer', { name }, READ_TIMEOUT_MS, true);
+    await this.#request('transfer', { name }, READ_TIMEOUT_MS, true);
   }
 
   async saveSnapshot(path: string): Promise<{ readonly index: number; readonly sizeBytes: number }> {
-    return expect(await this.#ask('save-snapshot', { path }, SNAPSHOT_TIMEOUT_MS), 'snapshot-saved');
+    return expect(await this.#request('save-snapshot', { path }, SNAPSHOT_TIMEOUT_MS), 'snapshot-saved');
   }
 
   /** Replaces the TLS identity for new connections. Existing connections stay open. */
@@ -159,7 +159,7 @@ export class RaftMember {
       const closed = new Promise<void>((resolve) => {
         this.#onClosed = resolve;
       });
-      this.#tell({ kind: 'close' });
+      this.#post({ kind: 'close' });
       const timer = setTimeout(() => this.#onEnded(undefined), CLOSE_TIMEOUT_MS);
       await closed;
       clearTimeout(timer);
@@ -167,16 +167,16 @@ export class RaftMember {
     await Promise.all([this.#raft.terminate(), this.#log.terminate()]);
   }
 
-  #tell(request: HostRequest): void {
+  #post(request: HostRequest): void {
     this.#raft.postMessage(request, request.kind === 'propose' ? transferable(request.data) : []);
   }
 
-  #ask<Kind extends Asked['kind']>(
+  #request<Kind extends WorkerRequest['kind']>(
     kind: Kind,
-    question: Question<Kind>,
+    fields: RequestFields<Kind>,
     timeoutMs: number,
     changes = false,
-  ): Promise<Answer> {
+  ): Promise<WorkerResponse> {
     return new Promise((resolve, reject) => {
       if (this.#end !== undefined) {
         reject(this.#end.error ?? new MesoError('NOT_LEADER', 'this master is closed'));
@@ -186,7 +186,7 @@ export class RaftMember {
       const requestId = this.#lastRequest;
       const timer = setTimeout(() => this.#settle(requestId)?.reject(timedOut(kind, timeoutMs, changes)), timeoutMs);
       this.#pending.set(requestId, { resolve, reject, timer, changes });
-      this.#tell({ kind, requestId, ...question } as unknown as HostRequest);
+      this.#post({ kind, requestId, ...fields } as unknown as HostRequest);
     });
   }
 
@@ -210,7 +210,7 @@ export class RaftMember {
         this.#options.observer.onShared?.(reply.data);
         return;
       case 'ping':
-        this.#tell({ kind: 'pong', ping: reply.ping });
+        this.#post({ kind: 'pong', ping: reply.ping });
         return;
       case 'log':
         this.#options.observer.onLog(reply);
@@ -240,9 +240,9 @@ export class RaftMember {
   }
 }
 
-function expect<Kind extends Answer['kind']>(answer: Answer, kind: Kind): Extract<Answer, { readonly kind: Kind }> {
-  if (answer.kind !== kind) throw new MesoError('INTERNAL', `the raft thread answered ${answer.kind}, not ${kind}`);
-  return answer as Extract<Answer, { readonly kind: Kind }>;
+function expect<Kind extends WorkerResponse['kind']>(response: WorkerResponse, kind: Kind): Extract<WorkerResponse, { readonly kind: Kind }> {
+  if (response.kind !== kind) throw new MesoError('INTERNAL', `the raft thread answered ${response.kind}, not ${kind}`);
+  return response as Extract<WorkerResponse, { readonly kind: Kind }>;
 }
 
 function threadFailed(name: string, what: string, cause?: unknown): MesoError {

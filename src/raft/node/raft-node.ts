@@ -12,19 +12,19 @@ import { flattenError, restoreError } from '../../base/plain-error.js';
 import type { Random } from '../../base/random.js';
 import { hostAndPort } from '../../net/address.js';
 import { type Configuration, type Member, votersOf } from '../core/configuration.js';
-import { ForeignHistory, ForgottenEntries } from '../core/follower.js';
+import { DivergedLogError, LostEntriesError } from '../core/follower.js';
 import type { Leadership, StoredState } from '../core/protocol.js';
 import { createRaftCore, type RaftCore } from '../core/raft-core.js';
-import type { Identity, LogReply, LogRequest, Notice } from '../sqlite/protocol.js';
-import type { Transport, TransportObserver, TransportTrouble } from '../transport/transport.js';
-import { CoreDriver, type NewsEffect } from './core-driver.js';
+import type { Identity, LogReply, LogRequest, StateMachineNotice } from '../sqlite/protocol.js';
+import type { Transport, TransportObserver, PeerTransportFailure } from '../transport/transport.js';
+import { CoreDriver, type NotificationEffect } from './core-driver.js';
 import { describeMembers } from './members-picture.js';
 import { Membership } from './membership.js';
-import { Proposals } from './proposals.js';
+import { PendingProposals } from './proposals.js';
 import type { HostReply, HostRequest } from './protocol.js';
-import { errorOfRefusal, lostByOthers } from './refusals.js';
+import { errorOfRefusal, peersLostDataError } from './refusals.js';
 import type { RaftSettings } from './settings.js';
-import { doubtfulAddresses, joinsItself, type Place, Surroundings, twinAt } from './surroundings.js';
+import { addressesToProbe, selfJoinError, type IdentityCheckInput, MemberIdentityCheck, duplicateMemberError } from './surroundings.js';
 import { PING_INTERVAL_MS, Watchdog, type WatchdogAction } from './watchdog.js';
 
 export interface RaftNodeOptions {
@@ -34,7 +34,7 @@ export interface RaftNodeOptions {
   newId(): string;
   askLog(request: LogRequest): void;
   createTransport(observer: TransportObserver): Transport;
-  tellHost(reply: HostReply): void;
+  sendToHost(reply: HostReply): void;
   /** Kills the process, after the watchdog has given up on the main thread. */
   endProcess(): void;
 }
@@ -50,8 +50,8 @@ export class RaftNode {
   readonly #options: RaftNodeOptions;
   readonly #transport: Transport;
   readonly #membership: Membership;
-  readonly #surroundings = new Surroundings();
-  readonly #proposals = new Proposals();
+  readonly #identityCheck = new MemberIdentityCheck();
+  readonly #proposals = new PendingProposals();
   readonly #watchdog: Watchdog;
   readonly #watchdogTimer: NodeJS.Timeout;
   #identity: Identity | undefined;
@@ -62,7 +62,7 @@ export class RaftNode {
   #driver: CoreDriver | undefined;
   #clusterId: string | undefined;
   #leadership: Leadership = { term: 0, role: 'follower', leader: undefined, isReady: false };
-  #notice: Notice;
+  #notice: StateMachineNotice;
   #handover: NodeJS.Timeout | undefined;
   #isClosing = false;
   #isEnded = false;
@@ -71,29 +71,29 @@ export class RaftNode {
     this.#options = options;
     this.#transport = options.createTransport({
       onIntroduction: (introduction) => {
-        this.#surroundings.onIntroduction(introduction);
+        this.#identityCheck.onIntroduction(introduction);
         this.#membership.onIntroduction(introduction);
       },
-      onForeigner: (introduction) => this.#surroundings.onForeigner(introduction),
+      onOtherCluster: (introduction) => this.#identityCheck.onForeigner(introduction),
       onMessage: (message) => this.#driver?.post({ kind: 'message', message }),
       onBootstrapMessage: (from, message) => this.#membership.onBootstrapMessage(from, message),
       onDisconnected: (id) => {
         this.#driver?.post({ kind: 'peer-disconnected', id });
         this.#membership.onDisconnected(id);
       },
-      onTrouble: (trouble) => this.#onTrouble(trouble),
+      onConnectionError: (failure) => this.#onTransportError(failure),
     });
     this.#membership = new Membership({
       settings: options.settings,
       clock: options.clock,
       transport: this.#transport,
       newId: options.newId,
-      keepStanding: (standing, configuration) => options.askLog({ kind: 'keep-standing', standing, configuration }),
+      persistBootstrapState: (standing, configuration) => options.askLog({ kind: 'keep-standing', standing, configuration }),
       start: (clusterId, configuration) => this.#start(clusterId, configuration),
       changeMembership: (requestId, changes) => this.#driver?.post({ kind: 'change-membership', requestId, changes }),
       progress: () => this.#core?.status ?? { followers: new Map(), commit: 0 },
       answer: (requestId, error) => {
-        if (error === undefined) options.tellHost({ kind: 'done', requestId });
+        if (error === undefined) options.sendToHost({ kind: 'done', requestId });
         else this.#refuse(requestId, error);
       },
       log: (level, fields, message) => this.#log(level, fields, message),
@@ -170,7 +170,7 @@ export class RaftNode {
       announced: this.#membership.announced,
       nowMs: this.#nowMs,
     });
-    this.#options.tellHost({ kind: 'members', requestId, members });
+    this.#options.sendToHost({ kind: 'members', requestId, members });
   }
 
   #transfer(requestId: number, name: string): void {
@@ -190,19 +190,19 @@ export class RaftNode {
   }
 
   #refuse(requestId: number, error: MesoError): void {
-    this.#options.tellHost({ kind: 'refused', requestId, error: flattenError(error) });
+    this.#options.sendToHost({ kind: 'refused', requestId, error: flattenError(error) });
   }
 
-  #tellLeadership(): void {
+  #publishLeadership(): void {
     const { memberId = '' } = this.#identity ?? {};
     const { voters } = this.#membership.configuration;
     const about = { memberId, clusterId: this.#clusterId, voters: voters.length, notice: this.#notice };
     const predecessorId = this.#predecessorId;
-    this.#options.tellHost({ kind: 'leadership', picture: { ...this.#leadership, ...about, predecessorId } });
+    this.#options.sendToHost({ kind: 'leadership', picture: { ...this.#leadership, ...about, predecessorId } });
   }
 
   #log(level: 'debug' | 'info' | 'warn' | 'error', fields: Readonly<Record<string, unknown>>, message: string): void {
-    this.#options.tellHost({ kind: 'log', level, message, fields });
+    this.#options.sendToHost({ kind: 'log', level, message, fields });
   }
 
   /* ------------------------------------------------------------ the log worker */
@@ -223,7 +223,7 @@ export class RaftNode {
         this.#onInstalled(reply);
         return;
       case 'standing-kept':
-        this.#membership.onStandingKept();
+        this.#membership.onBootstrapStatePersisted();
         return;
       case 'log-read':
       case 'snapshot-opened':
@@ -233,7 +233,7 @@ export class RaftNode {
         return;
       case 'state':
       case 'queried':
-        this.#options.tellHost(reply);
+        this.#options.sendToHost(reply);
         return;
       case 'snapshot-saved':
         this.#onSnapshotSaved(reply);
@@ -255,8 +255,8 @@ export class RaftNode {
   }
 
   #onApplied({ index, results, notice, shared }: Extract<LogReply, { kind: 'applied' }>): void {
-    const { tellHost } = this.#options;
-    this.#tellShared(shared);
+    const { sendToHost: tellHost } = this.#options;
+    this.#publishShared(shared);
     for (const outcome of this.#proposals.applied(index, results)) {
       const { requestId } = outcome;
       if (outcome.kind === 'applied')
@@ -267,7 +267,7 @@ export class RaftNode {
     this.#driver?.post({ kind: 'applied', index });
     if (notice === undefined) return;
     this.#notice = notice;
-    this.#tellLeadership();
+    this.#publishLeadership();
   }
 
   /**
@@ -275,23 +275,23 @@ export class RaftNode {
    * with OUTCOME_UNKNOWN.
    */
   #onInstalled({ index, notice, shared }: Extract<LogReply, { kind: 'installed' }>): void {
-    this.#tellShared(shared);
+    this.#publishShared(shared);
     const what =
       'another master leads, and this one got its state without the answer: see whether it was done, then ask again';
     for (const requestId of this.#proposals.installed(index))
       this.#refuse(requestId, new MesoError('OUTCOME_UNKNOWN', what));
     this.#answerReads();
     this.#notice = notice;
-    this.#tellLeadership();
+    this.#publishLeadership();
   }
 
-  #tellShared(data: Uint8Array | undefined): void {
-    if (data !== undefined) this.#options.tellHost({ kind: 'shared', data });
+  #publishShared(data: Uint8Array | undefined): void {
+    if (data !== undefined) this.#options.sendToHost({ kind: 'shared', data });
   }
 
   /** Completes the read barriers whose index has been applied. */
   #answerReads(): void {
-    for (const requestId of this.#proposals.takeReads()) this.#options.tellHost({ kind: 'done', requestId });
+    for (const requestId of this.#proposals.takeReads()) this.#options.sendToHost({ kind: 'done', requestId });
   }
 
   #onSnapshotSaved({ requestId, snapshot, error }: Extract<LogReply, { kind: 'snapshot-saved' }>): void {
@@ -299,7 +299,7 @@ export class RaftNode {
       this.#refuse(requestId, error === undefined ? new MesoError('DISK', 'no snapshot') : restoreError(error));
     else {
       const { index, sizeBytes } = snapshot;
-      this.#options.tellHost({ kind: 'snapshot-saved', requestId, index, sizeBytes });
+      this.#options.sendToHost({ kind: 'snapshot-saved', requestId, index, sizeBytes });
     }
   }
 
@@ -307,7 +307,7 @@ export class RaftNode {
 
   #onOpened(opened: Extract<LogReply, { kind: 'opened' }>): void {
     const { identity, stored, notice, shared } = opened;
-    this.#tellShared(shared);
+    this.#publishShared(shared);
     this.#identity = identity;
     this.#predecessorId = opened.predecessorId;
     this.#stored = stored;
@@ -328,25 +328,25 @@ export class RaftNode {
     if (this.#isEnded) return;
     const listed = settings.peers?.find(({ name }) => name === settings.name)?.address;
     const address = listed ?? hostAndPort(settings.advertisedHost ?? ip, port);
-    if (standing === 'empty' && settings.join === address) throw joinsItself(address);
+    if (standing === 'empty' && settings.join === address) throw selfJoinError(address);
     this.#self = { ...unbound, address };
     this.#transport.introduce({ ...introduction, member: this.#self });
-    await this.#lookAround({ self: this.#self, listening: hostAndPort(ip, port), stored, replaced });
+    await this.#checkIdentity({ self: this.#self, listening: hostAndPort(ip, port), stored, replaced });
     if (this.#isEnded) return;
     if (identity.name !== settings.name) this.#options.askLog({ kind: 'keep-name', name: settings.name });
     this.#membership.begin(identity, stored, this.#self);
-    this.#options.tellHost({ kind: 'opened', memberId: identity.memberId, raftAddress: address });
+    this.#options.sendToHost({ kind: 'opened', memberId: identity.memberId, raftAddress: address });
   }
 
-  async #lookAround(place: Omit<Place, 'quietMs'>): Promise<void> {
+  async #checkIdentity(input: Omit<IdentityCheckInput, 'quietMs'>): Promise<void> {
     const { quietMs } = this.#options.settings;
-    this.#transport.setAddresses(doubtfulAddresses(place));
-    const address = await this.#surroundings.look({ ...place, quietMs });
+    this.#transport.setAddresses(addressesToProbe(input));
+    const address = await this.#identityCheck.look({ ...input, quietMs });
     if (address === undefined) return;
     const advice = 'unless others reach it there: correct --peers or --raft-advertise-ip';
     this.#log(
       'warn',
-      { address, listening: place.listening, advice },
+      { address, listening: input.listening, advice },
       'others look for this master where it does not answer',
     );
   }
@@ -374,17 +374,17 @@ export class RaftNode {
     this.#driver = new CoreDriver({
       core,
       clock,
-      askLog: (request) => this.#options.askLog(request),
+      sendToLogWorker: (request) => this.#options.askLog(request),
       send: (message) => this.#transport.send(message),
-      onNews: (effect) => this.#onNews(effect),
+      onNotification: (effect) => this.#onNotification(effect),
       onFatal: (error) => this.#fail(error),
     });
-    this.#tellLeadership();
+    this.#publishLeadership();
   }
 
   /* ------------------------------------------------------------ the Raft core */
 
-  #onNews(effect: NewsEffect): void {
+  #onNotification(effect: NotificationEffect): void {
     switch (effect.kind) {
       case 'proposed':
         this.#proposals.proposed(effect.requestId, effect.term, effect.firstIndex);
@@ -399,20 +399,20 @@ export class RaftNode {
         return;
       case 'read-ready':
         if (this.#proposals.addRead(effect.requestId, effect.index))
-          this.#options.tellHost({ kind: 'done', requestId: effect.requestId });
+          this.#options.sendToHost({ kind: 'done', requestId: effect.requestId });
         return;
       case 'changed':
         this.#membership.onChanged(effect.requestId, effect.index);
         return;
       case 'transferred':
-        this.#options.tellHost({ kind: 'done', requestId: effect.requestId });
+        this.#options.sendToHost({ kind: 'done', requestId: effect.requestId });
         return;
       case 'leadership':
         this.#onLeadership(effect.leadership);
         return;
       case 'configured':
         this.#membership.onConfigured(effect.configuration, effect.index);
-        this.#tellLeadership();
+        this.#publishLeadership();
         return;
       default:
         unreachable(effect);
@@ -423,13 +423,13 @@ export class RaftNode {
     this.#leadership = leadership;
     this.#membership.onLeadership(leadership);
     if (leadership.role !== 'leader' && this.#handover !== undefined) this.#closeLog();
-    this.#tellLeadership();
+    this.#publishLeadership();
   }
 
-  #onTrouble(trouble: TransportTrouble): void {
-    const { address, code, detail } = trouble;
-    this.#surroundings.onTrouble(trouble);
-    if (code === 'twin') this.#fail(twinAt(address));
+  #onTransportError(failure: PeerTransportFailure): void {
+    const { address, code, detail } = failure;
+    this.#identityCheck.onTrouble(failure);
+    if (code === 'twin') this.#fail(duplicateMemberError(address));
     const level = code === 'unreachable' || code === 'queue-full' ? 'info' : 'warn';
     this.#log(level, { address, code, detail }, 'trouble with another master');
   }
@@ -449,7 +449,7 @@ export class RaftNode {
   #act(action: WatchdogAction): void {
     switch (action.kind) {
       case 'ping':
-        this.#options.tellHost({ kind: 'ping', ping: action.ping });
+        this.#options.sendToHost({ kind: 'ping', ping: action.ping });
         return;
       case 'resign':
         this.#log('error', {}, 'the main thread does not answer: this master gives leadership away');
@@ -485,8 +485,8 @@ export class RaftNode {
 
   #fail(error: unknown): void {
     // Record the data loss on disk, because the next leader could not detect it. The log worker replies with `failed`.
-    if (error instanceof ForgottenEntries) this.#options.askLog({ kind: 'condemn', why: error.message });
-    else if (error instanceof ForeignHistory) this.#finish(lostByOthers(error));
+    if (error instanceof LostEntriesError) this.#options.askLog({ kind: 'condemn', why: error.message });
+    else if (error instanceof DivergedLogError) this.#finish(peersLostDataError(error));
     else
       this.#finish(error instanceof MesoError ? error : new MesoError('INTERNAL', messageOf(error), { cause: error }));
   }
@@ -499,9 +499,9 @@ export class RaftNode {
     clearTimeout(this.#handover);
     this.#driver?.stop();
     this.#membership.stop();
-    const tell = () =>
-      this.#options.tellHost({ kind: 'ended', error: error === undefined ? undefined : flattenError(error) });
-    this.#transport.close().then(tell, tell);
+    const notifyEnded = () =>
+      this.#options.sendToHost({ kind: 'ended', error: error === undefined ? undefined : flattenError(error) });
+    this.#transport.close().then(notifyEnded, notifyEnded);
   }
 
   get #nowMs(): number {

@@ -8,7 +8,7 @@ import { present } from '../../base/assert.js';
 import { systemClock } from '../../base/system/clock.js';
 import { createBufferedRandom, randomUuid } from '../../base/system/random.js';
 import { KeyRing } from '../../net/key-ring.js';
-import { gather, transferable } from '../sqlite/pack.js';
+import { packEntries, transferable } from '../sqlite/pack.js';
 import type { LogReply, LogRequest } from '../sqlite/protocol.js';
 import { PeerTransport } from '../transport/peer-transport.js';
 import type { HostRequest, KeysRenewal } from './protocol.js';
@@ -32,7 +32,7 @@ function askLog(request: LogRequest): void {
     logPort.postMessage(request);
     return;
   }
-  const { entries, buffer } = gather(request.batch.entries);
+  const { entries, buffer } = packEntries(request.batch.entries);
   logPort.postMessage({ ...request, batch: { ...request.batch, entries } }, [buffer]);
 }
 
@@ -47,7 +47,7 @@ const node = new RaftNode({
   newId: randomUuid,
   askLog,
   createTransport: (observer) => new PeerTransport({ ip, port, credential, secure, observer }),
-  tellHost: (reply) => host.postMessage(reply, reply.kind === 'state' ? transferable(reply.state) : []),
+  sendToHost: (reply) => host.postMessage(reply, reply.kind === 'state' ? transferable(reply.state) : []),
   endProcess: () => {
     // Write directly to the descriptor, because a worker's `process.stderr` goes through the hung main thread.
     writeSync(2, `${JSON.stringify({ level: 60, msg: 'the main thread hung for good: the process ends' })}\n`);

@@ -31,7 +31,7 @@ export function errorOfRejection({ code, message }: Rejection): MesoError {
 }
 
 /** Returns the error for a member that has committed entries which the elected leader is missing. */
-export function lostByOthers(error: Error): MesoError {
+export function peersLostDataError(error: Error): MesoError {
   const what = `the other masters have lost changes that this one has (${error.message}): was a work directory of theirs put back from a copy?`;
   return new MesoError('WORK_DIR_CORRUPT', what, {
     cause: error,

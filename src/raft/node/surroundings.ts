@@ -4,23 +4,23 @@
  * of a cluster that is still running. The checks observe transport events.
  */
 import { MesoError } from '../../base/error.js';
-import type { Introduction } from '../core/bootstrap/protocol.js';
+import type { PeerAnnouncement } from '../core/bootstrap/protocol.js';
 import type { Member, MemberId } from '../core/configuration.js';
 import type { StoredState } from '../core/protocol.js';
-import type { TransportTrouble } from '../transport/transport.js';
+import type { PeerTransportFailure } from '../transport/transport.js';
 
 /** Time to wait for a probed address, enough for one connection attempt to time out. */
-const ANSWER_MS = 2_500;
+const PROBE_TIMEOUT_MS = 2_500;
 
 /** What was found at a probed address. `foreign` is a member of another cluster. */
-type Answer = 'self' | 'nobody' | 'foreign' | Member;
+type ProbeResult = 'self' | 'nobody' | 'foreign' | Member;
 
-const ANSWER_OF_TROUBLE: Partial<Record<TransportTrouble['code'], Answer>> = {
+const RESULT_BY_ERROR_CODE: Partial<Record<PeerTransportFailure['code'], ProbeResult>> = {
   self: 'self',
   'wrong-cluster': 'foreign',
 };
 
-export interface Place {
+export interface IdentityCheckInput {
   readonly self: Member;
   /** HOST:PORT at which it listens. */
   readonly listening: string;
@@ -34,47 +34,47 @@ export interface Place {
 /**
  * Returns this member's advertised and configured addresses that differ from its listen address, and so need probing.
  */
-export function doubtfulAddresses({ self, listening, stored }: Pick<Place, 'self' | 'listening' | 'stored'>): string[] {
+export function addressesToProbe({ self, listening, stored }: Pick<IdentityCheckInput, 'self' | 'listening' | 'stored'>): string[] {
   const { configuration } = stored.configurations.at(-1) ?? stored.base;
   const known = configuration.members.find(({ id }) => id === self.id)?.address;
   return [...new Set([self.address, known ?? self.address])].filter((address) => address !== listening);
 }
 
-export class Surroundings {
+export class MemberIdentityCheck {
   /** Probe results by address. */
-  readonly #answers = new Map<string, Answer>();
-  readonly #foreigners = new Map<MemberId, Introduction>();
+  readonly #answers = new Map<string, ProbeResult>();
+  readonly #foreigners = new Map<MemberId, PeerAnnouncement>();
   /** Set when the check is complete. Later events are not recorded. */
   #isOver = false;
-  #onNews: () => void = () => undefined;
+  #onUpdate: () => void = () => undefined;
 
-  onIntroduction({ member }: Introduction): void {
+  onIntroduction({ member }: PeerAnnouncement): void {
     if (!this.#isOver) this.#answers.set(member.address, member);
-    this.#onNews();
+    this.#onUpdate();
   }
 
-  onForeigner(introduction: Introduction): void {
+  onForeigner(introduction: PeerAnnouncement): void {
     if (!this.#isOver) this.#foreigners.set(introduction.member.id, introduction);
-    this.#onNews();
+    this.#onUpdate();
   }
 
-  onTrouble({ address, code }: TransportTrouble): void {
-    if (!this.#isOver) this.#answers.set(address, ANSWER_OF_TROUBLE[code] ?? 'nobody');
-    this.#onNews();
+  onTrouble({ address, code }: PeerTransportFailure): void {
+    if (!this.#isOver) this.#answers.set(address, RESULT_BY_ERROR_CODE[code] ?? 'nobody');
+    this.#onUpdate();
   }
 
   /** Runs the checks, and throws REFUSED if one fails. Resolves to the advertised address if nothing answers there. */
-  async look(place: Place): Promise<string | undefined> {
-    const { self, listening, replaced, quietMs } = place;
-    const doubtful = doubtfulAddresses(place);
-    await this.#until(() => doubtful.every((address) => this.#answers.has(address)), ANSWER_MS);
-    const answer = doubtful.includes(self.address) ? (this.#answers.get(self.address) ?? 'nobody') : 'self';
-    if (answer === 'foreign') throw strangerAt(self, listening, 'a master of another cluster');
-    if (typeof answer === 'object') throw strangerAt(self, listening, `master ${answer.name}`);
-    if (isUntouched(place)) {
+  async look(input: IdentityCheckInput): Promise<string | undefined> {
+    const { self, listening, replaced, quietMs } = input;
+    const probed = addressesToProbe(input);
+    await this.#until(() => probed.every((address) => this.#answers.has(address)), PROBE_TIMEOUT_MS);
+    const answer = probed.includes(self.address) ? (this.#answers.get(self.address) ?? 'nobody') : 'self';
+    if (answer === 'foreign') throw addressTakenError(self, listening, 'a master of another cluster');
+    if (typeof answer === 'object') throw addressTakenError(self, listening, `master ${answer.name}`);
+    if (isFreshlyRestored(input)) {
       const living = () => replaced.flatMap((id) => this.#foreigners.get(id) ?? []);
       await this.#until(() => living().length > replaced.length / 2, quietMs);
-      if (living().length > replaced.length / 2) throw livingCluster(living());
+      if (living().length > replaced.length / 2) throw sourceClusterAliveError(living());
     }
     this.#isOver = true;
     return answer === 'nobody' ? self.address : undefined;
@@ -85,7 +85,7 @@ export class Surroundings {
     if (isEnough()) return Promise.resolve();
     return new Promise((resolve) => {
       const timer = setTimeout(resolve, timeoutMs);
-      this.#onNews = () => {
+      this.#onUpdate = () => {
         if (!isEnough()) return;
         clearTimeout(timer);
         resolve();
@@ -95,18 +95,18 @@ export class Surroundings {
 }
 
 /** Whether the directory was restored from a snapshot and has never led, since leading would have appended an entry. */
-function isUntouched({ replaced, stored }: Place): boolean {
+function isFreshlyRestored({ replaced, stored }: IdentityCheckInput): boolean {
   return replaced.length > 0 && stored.lastIndex === stored.base.index;
 }
 
-function strangerAt({ name, address }: Member, listening: string, other: string): MesoError {
+function addressTakenError({ name, address }: Member, listening: string, other: string): MesoError {
   const what = `${name} is said to be at ${address}, where ${other} answers; this one listens at ${listening}`;
   return new MesoError('REFUSED', what, {
     suggestions: ['give each master its own --name and, in --peers, its own address: the same --peers on every master'],
   });
 }
 
-function livingCluster(living: readonly Introduction[]): MesoError {
+function sourceClusterAliveError(living: readonly PeerAnnouncement[]): MesoError {
   const names = living.map(({ member }) => `${member.name} (${member.address})`).join(', ');
   const what = `the cluster that the snapshot is from lives, and looks for a master here: ${names}`;
   return new MesoError('REFUSED', what, {
@@ -118,7 +118,7 @@ function livingCluster(living: readonly Introduction[]): MesoError {
 }
 
 /** Returns the error for finding another process with this member's id at `address`. */
-export function twinAt(address: string): MesoError {
+export function duplicateMemberError(address: string): MesoError {
   return new MesoError('REFUSED', `a master runs at ${address} with this work directory, or a copy of it`, {
     suggestions: [
       'for another master: start it with an empty --work-dir, a --name of its own and --join',
@@ -127,7 +127,7 @@ export function twinAt(address: string): MesoError {
   });
 }
 
-export function joinsItself(address: string): MesoError {
+export function selfJoinError(address: string): MesoError {
   return new MesoError('BAD_INPUT', `--join ${address} is this master itself, and its work directory is empty`, {
     suggestions: ['--join HOST:PORT of another master of the cluster'],
   });

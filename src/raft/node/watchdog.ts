@@ -1,7 +1,7 @@
 /**
  * Monitors the master's main thread from the Raft worker, so that a hung master does not remain leader
  * (src/raft/DESIGN.md#node). After `RESIGN_AFTER_MS` without a pong, the member steps down and does not campaign until
- * the thread responds. After `END_AFTER_MS` the process must exit. This class only returns actions, and the caller
+ * the thread responds. After `EXIT_AFTER_MS` the process must exit. This class only returns actions, and the caller
  * supplies the time.
  *
  * A sole voter does not step down: no other member could take over, and re-election would disconnect every agent and
@@ -12,7 +12,7 @@
 
 export const PING_INTERVAL_MS = 500;
 export const RESIGN_AFTER_MS = 5_000;
-export const END_AFTER_MS = 15_000;
+export const EXIT_AFTER_MS = 15_000;
 /** A longer gap between two ticks means that this thread did not run either. */
 const MAX_TICK_GAP_MS = 2_000;
 
@@ -41,7 +41,7 @@ export class Watchdog {
     this.#lastPing += 1;
     const ping: WatchdogAction = { kind: 'ping', ping: this.#lastPing };
     const silentMs = nowMs - this.#answeredMs;
-    if (silentMs >= END_AFTER_MS) return [{ kind: 'end' }];
+    if (silentMs >= EXIT_AFTER_MS) return [{ kind: 'end' }];
     if (silentMs < RESIGN_AFTER_MS || this.#hasResigned || isOnlyVoter) return [ping];
     this.#hasResigned = true;
     return [{ kind: 'resign' }, ping];

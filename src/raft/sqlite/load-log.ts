@@ -25,7 +25,7 @@ export function loadLog(database: Database, tables: RaftTables, file: string, re
   if (first !== undefined && first !== base.index + 1)
     throw corrupt(file, `its log begins at ${first}, behind ${base.index}`);
   const scan = scanEntries(tables.iterate(base.index + 1, lastIndex), recentBytes);
-  checkAgreement({ hardState, base, applied, lastIndex, terms: scan.terms }, file);
+  checkConsistency({ hardState, base, applied, lastIndex, terms: scan.terms }, file);
   const { terms, configurations, recent } = scan;
   return {
     stored: { hardState, base, terms, lastIndex, configurations, recent, applied: applied.index },
@@ -72,7 +72,7 @@ function scanEntries(entries: Iterable<Entry>, recentBytes: number): Scan {
   return { terms, configurations, recent: recent.slice(dropped), bytes };
 }
 
-interface Facts {
+interface LogSummary {
   readonly hardState: HardState;
   readonly base: Base;
   readonly applied: Applied;
@@ -80,7 +80,7 @@ interface Facts {
   readonly terms: StoredState['terms'];
 }
 
-function checkAgreement({ hardState, base, applied, lastIndex, terms }: Facts, file: string): void {
+function checkConsistency({ hardState, base, applied, lastIndex, terms }: LogSummary, file: string): void {
   let term = base.term;
   for (const run of terms) {
     if (run.term < term) throw corrupt(file, `the term of its log goes back at ${run.firstIndex}`);

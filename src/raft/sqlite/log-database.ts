@@ -12,9 +12,9 @@ import { crc32 } from 'node:zlib';
 import Sqlite, { type Database } from 'better-sqlite3';
 import { MesoError } from '../../base/error.js';
 import { LOCK_FILES } from './lock-files.js';
-import { corrupt, fileError, isSqliteError, newer } from './log-error.js';
+import { corrupt, fileError, isSqliteError, newerFormatError } from './log-error.js';
 import { publishFile, syncDirectory } from './publish-file.js';
-import { OWN_TABLES, RaftTables } from './raft-tables.js';
+import { RAFT_TABLE_PREFIX, RaftTables } from './raft-tables.js';
 import { findWalDamage } from './wal-check.js';
 
 /** Size of the SQLite database header. */
@@ -25,7 +25,7 @@ const HEADER_BYTES = 100;
  */
 const CHECKPOINT_PAGES = 4_000;
 /** Size to which the WAL is truncated after it grew while a snapshot was being written. */
-const KEPT_WAL_BYTES = 64 * 1024 * 1024;
+const WAL_SIZE_LIMIT_BYTES = 64 * 1024 * 1024;
 /** How long to wait for a lock, which an operator's sqlite3 shell may hold. */
 const BUSY_TIMEOUT_MS = 5_000;
 
@@ -143,7 +143,7 @@ function openDatabase(file: string, directory: string): Database {
   try {
     database.pragma('journal_mode = WAL');
     database.pragma('synchronous = FULL');
-    database.pragma(`journal_size_limit = ${KEPT_WAL_BYTES}`);
+    database.pragma(`journal_size_limit = ${WAL_SIZE_LIMIT_BYTES}`);
     database.pragma(`wal_autocheckpoint = ${CHECKPOINT_PAGES}`);
     database.exec('BEGIN IMMEDIATE; COMMIT');
     database.pragma(`busy_timeout = ${BUSY_TIMEOUT_MS}`);
@@ -182,21 +182,21 @@ export function formatOf(database: Database): number {
 
 export function checkFormat(database: Database, file: string, known: number): number {
   const format = formatOf(database);
-  if (format < 0 || format > known) throw newer(file, format, known);
+  if (format < 0 || format > known) throw newerFormatError(file, format, known);
   return format;
 }
 
 /** Runs the full integrity check, including indexes, because the state machine looks up rows through them. */
 function checkIntegrity(database: Database, file: string, format: number): void {
-  const verdict = database.pragma('integrity_check(1)', { simple: true });
-  if (verdict !== 'ok') throw corrupt(file, String(verdict));
+  const result = database.pragma('integrity_check(1)', { simple: true });
+  if (result !== 'ok') throw corrupt(file, String(result));
   const tables = database.prepare("SELECT count(*) FROM sqlite_schema WHERE type = 'table'").pluck().get();
   if (format === 0 && tables !== 0) throw corrupt(file, 'it holds tables but no format: it is not the log of a master');
   if (format > 0 && tables === 0) throw corrupt(file, 'it has a format but no tables');
 }
 
 /** Returns the format that every database is migrated to, which excludes on-demand migrations. */
-function usualFormat(migrations: readonly Migration[]): number {
+function defaultFormat(migrations: readonly Migration[]): number {
   return migrations.filter(({ isOnDemand = false }) => !isOnDemand).length;
 }
 
@@ -208,7 +208,7 @@ export function migrate(
   database: Database,
   file: string,
   migrations: readonly Migration[],
-  to = usualFormat(migrations),
+  to = defaultFormat(migrations),
 ): void {
   const format = formatOf(database);
   if (format >= to) return;
@@ -245,5 +245,5 @@ export function stateTablesOf(database: Database): readonly string[] {
     )
     .pluck()
     .all()
-    .filter((name) => !name.startsWith(OWN_TABLES));
+    .filter((name) => !name.startsWith(RAFT_TABLE_PREFIX));
 }

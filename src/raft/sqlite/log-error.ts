@@ -26,7 +26,7 @@ export function corruptSnapshot(file: string, what: string, cause?: unknown): Me
   });
 }
 
-export function newer(file: string, format: number, known: number): MesoError {
+export function newerFormatError(file: string, format: number, known: number): MesoError {
   return new MesoError(
     'WORK_DIR_NEWER',
     `${file} has format ${format}, this version of mesoctl knows formats up to ${known}`,

@@ -2,7 +2,7 @@
  * Protects the log entries after a snapshot from compaction while it is written and sent, and for a while afterwards so
  * that the follower can fetch them. The caller limits how much is retained.
  */
-export class LogHolds {
+export class LogRetentionPins {
   /** The pinned snapshot index and the time at which the pin expires. */
   #held: { readonly index: number; readonly untilMs: number } | undefined;
 
@@ -13,7 +13,7 @@ export class LogHolds {
 
   /** Pins the entries after `index`, for a snapshot that is about to be written. */
   begin(index: number): void {
-    this.#held = { index: Math.min(index, this.#living ?? index), untilMs: this.nowMs() + this.holdMs };
+    this.#held = { index: Math.min(index, this.#pinnedIndex ?? index), untilMs: this.nowMs() + this.holdMs };
   }
 
   /** Keeps the entries after `index` pinned for `holdMs` after the snapshot's last reader has finished. */
@@ -26,12 +26,12 @@ export class LogHolds {
    * sent.
    */
   oldest(reading: number | undefined): number | undefined {
-    const living = this.#living;
-    if (living === undefined || reading === undefined) return living ?? reading;
-    return Math.min(living, reading);
+    const pinned = this.#pinnedIndex;
+    if (pinned === undefined || reading === undefined) return pinned ?? reading;
+    return Math.min(pinned, reading);
   }
 
-  get #living(): number | undefined {
+  get #pinnedIndex(): number | undefined {
     return this.#held !== undefined && this.nowMs() < this.#held.untilMs ? this.#held.index : undefined;
   }
 }

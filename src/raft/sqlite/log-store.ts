@@ -11,21 +11,21 @@ import { readdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { assert, present } from '../../base/assert.js';
 import { MesoError } from '../../base/error.js';
-import type { Standing } from '../core/bootstrap/protocol.js';
+import type { BootstrapState } from '../core/bootstrap/protocol.js';
 import { type Configuration, EMPTY_CONFIGURATION } from '../core/configuration.js';
 import type { Entry, PersistBatch, SnapshotInfo } from '../core/protocol.js';
 import { type LoadedLog, loadLog } from './load-log.js';
 import { formatOf, type LogDatabase, type Migration, migrate, openLogDatabase } from './log-database.js';
 import { fileError } from './log-error.js';
-import { LogHolds } from './log-holds.js';
-import type { Identity, LogReply, Notice, StateMachine, StateMachineOptions } from './protocol.js';
+import { LogRetentionPins } from './log-holds.js';
+import type { Identity, LogReply, StateMachineNotice, StateMachine, StateMachineOptions } from './protocol.js';
 import { publishFile, syncDirectory } from './publish-file.js';
-import { type Applied, type Base, putFirstRows, sizeOnDisk } from './raft-tables.js';
-import { replaceStateTables, SnapshotReception } from './snapshot-reception.js';
-import { SnapshotShelf } from './snapshot-shelf.js';
+import { type Applied, type Base, putInitialRaftRows, sizeOnDisk } from './raft-tables.js';
+import { replaceStateTables, SnapshotReceiver } from './snapshot-reception.js';
+import { SnapshotCache } from './snapshot-shelf.js';
 import { writeSnapshot } from './snapshot-writer.js';
 import { UnappliedTail } from './unapplied-tail.js';
-import { checkVerdict, keepVerdict } from './verdict.js';
+import { checkDataLossMarker, writeDataLossMarker } from './verdict.js';
 
 const MIB = 1024 * 1024;
 /**
@@ -34,10 +34,10 @@ const MIB = 1024 * 1024;
 const APPLY_SLICE_MS = 5;
 const APPLY_READ_BYTES = 64 * 1024;
 /** Number of entries applied between clock checks. */
-const ENTRIES_PER_LOOK = 32;
+const ENTRIES_PER_CLOCK_CHECK = 32;
 /** Number of entries deleted in one compaction batch. */
-const COMPACT_LOT = 2_000;
-const MAX_LOTS_PER_SLICE = 4;
+const COMPACT_BATCH_SIZE = 2_000;
+const MAX_COMPACTIONS_PER_SLICE = 4;
 
 export interface LogStoreLimits {
   /** How many applied entries and bytes the log retains for lagging followers. The smaller limit applies. */
@@ -75,11 +75,11 @@ export interface LogStoreOptions {
   readonly limits?: Partial<LogStoreLimits> | undefined;
 }
 
-export interface AppliedPart {
+export interface AppliedSlice {
   readonly index: number;
   readonly results: readonly { readonly index: number; readonly term: number; readonly result: Uint8Array }[];
   /** Set if an applied entry wrote the notice, even with an unchanged value. */
-  readonly notice: Notice;
+  readonly notice: StateMachineNotice;
   /** Delta of the shared state, if an applied entry changed it. */
   readonly shared: Uint8Array | undefined;
   /** The new base index, if the log was compacted. */
@@ -90,10 +90,10 @@ export class LogStore {
   readonly #opened: LogDatabase;
   readonly #options: LogStoreOptions;
   readonly #limits: LogStoreLimits;
-  readonly #shelf: SnapshotShelf;
-  readonly #reception: SnapshotReception;
+  readonly #snapshots: SnapshotCache;
+  readonly #receiver: SnapshotReceiver;
   readonly #tail = new UnappliedTail();
-  readonly #holds: LogHolds;
+  readonly #pins: LogRetentionPins;
   #machine: StateMachine;
   #identity: Identity;
   #base: Base;
@@ -102,7 +102,7 @@ export class LogStore {
   #bytes: number;
   /** The configuration entries in the log, in order, excluding the base. */
   #configurations: { readonly index: number; readonly configuration: Configuration }[];
-  #notice: Notice;
+  #notice: StateMachineNotice;
   #loaded: LoadedLog | undefined;
   #writing: Promise<SnapshotInfo | undefined> | undefined;
   #failure: Error | undefined;
@@ -113,9 +113,9 @@ export class LogStore {
     this.#options = options;
     this.#limits = { ...DEFAULT_LIMITS, ...options.limits };
     const directory = dirname(opened.file);
-    this.#shelf = new SnapshotShelf(directory);
-    this.#reception = new SnapshotReception(directory);
-    this.#holds = new LogHolds(this.#limits.holdMs, options.nowMs);
+    this.#snapshots = new SnapshotCache(directory);
+    this.#receiver = new SnapshotReceiver(directory);
+    this.#pins = new LogRetentionPins(this.#limits.holdMs, options.nowMs);
     const { database, tables, file } = opened;
     if (tables.isUntouched()) putNewMember(opened, options.newId());
     this.#identity = tables.getIdentity();
@@ -132,7 +132,7 @@ export class LogStore {
 
   /** Throws WORK_DIR_LOCKED, WORK_DIR_CORRUPT, WORK_DIR_NEWER, NOT_ALLOWED or DISK. */
   static open(options: LogStoreOptions): LogStore {
-    checkVerdict(dirname(options.file));
+    checkDataLossMarker(dirname(options.file));
     const opened = openLogDatabase(options);
     try {
       removeLeftovers(dirname(opened.file));
@@ -156,7 +156,7 @@ export class LogStore {
     return this.#base.index;
   }
   /** The state machine's latest notice, such as the leader's address. */
-  get notice(): Notice {
+  get notice(): StateMachineNotice {
     return this.#notice;
   }
   /** The full shared state that every member's main thread mirrors. */
@@ -173,7 +173,7 @@ export class LogStore {
     const { stored } = present(this.#loaded, 'what was found is taken once');
     this.#loaded = undefined;
     const { tables } = this.#opened;
-    const [replaced, predecessorId] = [tables.getReplaced(), tables.findPredecessor()];
+    const [replaced, predecessorId] = [tables.getPredecessorVoters(), tables.findPredecessor()];
     return { identity: this.#identity, stored, notice: this.#notice, shared: this.shared, replaced, predecessorId };
   }
 
@@ -183,7 +183,7 @@ export class LogStore {
    */
   persist(batch: PersistBatch): number | undefined {
     return this.#guard(() => {
-      if (batch.chunk !== undefined) this.#reception.write(batch.chunk);
+      if (batch.chunk !== undefined) this.#receiver.write(batch.chunk);
       if (batch.install !== undefined) return this.#install(batch, batch.install);
       this.#begin();
       this.#write(batch);
@@ -201,14 +201,14 @@ export class LogStore {
    * Applies one time slice (at least one entry) of the committed entries up to `index`. Returns the results from index
    * `resultsFrom` on.
    */
-  apply(index: number, resultsFrom = 0): AppliedPart {
+  apply(index: number, resultsFrom = 0): AppliedSlice {
     return this.#guard(() => {
       assert(index <= this.#lastIndex, 'what is agreed on is in the log');
       if (index <= this.applied)
         return { index: this.applied, results: [], notice: undefined, shared: undefined, compacted: undefined };
       this.#begin();
       const results = this.#applySlice(index, resultsFrom);
-      this.#tail.forgetTo(this.applied);
+      this.#tail.evictTo(this.applied);
       const notice = this.#maybeNotice();
       const shared = this.#machine.takeShared?.();
       this.#opened.tables.putApplied(this.#applied);
@@ -229,7 +229,7 @@ export class LogStore {
    * Writes the bootstrap state, which is durable after `commit`. `configuration` becomes the base of a new member's
    * log.
    */
-  keepStanding(standing: Standing, configuration: Configuration | undefined): void {
+  saveBootstrapState(standing: BootstrapState, configuration: Configuration | undefined): void {
     this.#guard(() => {
       this.#begin();
       this.#identity = { ...this.#identity, standing };
@@ -241,7 +241,7 @@ export class LogStore {
     });
   }
 
-  keepName(name: string): void {
+  saveName(name: string): void {
     this.#guard(() => {
       this.#begin();
       this.#identity = { ...this.#identity, name };
@@ -263,11 +263,11 @@ export class LogStore {
    * Only one snapshot is written at a time.
    */
   openSnapshot(): Promise<SnapshotInfo | undefined> {
-    const known = this.#shelf.reuse(this.#base.index);
+    const known = this.#snapshots.reuse(this.#base.index);
     if (known !== undefined) return Promise.resolve(known);
-    if (this.#writing !== undefined) return this.#writing.then(() => this.#shelf.reuse(this.#base.index));
+    if (this.#writing !== undefined) return this.#writing.then(() => this.#snapshots.reuse(this.#base.index));
     if (this.applied === 0 || this.#identity.standing.kind !== 'member') return Promise.resolve(undefined);
-    this.#writing = this.#shelve().finally(() => {
+    this.#writing = this.#createCachedSnapshot().finally(() => {
       this.#writing = undefined;
     });
     return this.#writing;
@@ -275,13 +275,13 @@ export class LogStore {
 
   /** Reads a chunk of a snapshot. Returns undefined if the snapshot is not open. */
   readSnapshot(id: string, offset: number, maxBytes: number): Uint8Array | undefined {
-    return this.#guard(() => this.#shelf.read(id, offset, maxBytes));
+    return this.#guard(() => this.#snapshots.read(id, offset, maxBytes));
   }
 
   closeSnapshot(id: string): void {
     this.#guard(() => {
-      const index = this.#shelf.release(id);
-      if (index !== undefined) this.#holds.release(index);
+      const index = this.#snapshots.release(id);
+      if (index !== undefined) this.#pins.release(index);
     });
   }
 
@@ -298,11 +298,11 @@ export class LogStore {
   }
 
   /** Marks the directory as having lost data, and throws the error that every later start will report. */
-  condemn(why: string): void {
+  markDataLoss(why: string): void {
     this.#guard(() => {
       const directory = dirname(this.file);
-      keepVerdict(directory, why);
-      checkVerdict(directory);
+      writeDataLossMarker(directory, why);
+      checkDataLossMarker(directory);
     });
   }
 
@@ -341,8 +341,8 @@ export class LogStore {
 
   #end(): void {
     this.#isClosed = true;
-    this.#shelf.close();
-    this.#reception.discard();
+    this.#snapshots.close();
+    this.#receiver.discard();
     // Closing rolls back any open transaction.
     this.#opened.close();
   }
@@ -381,7 +381,7 @@ export class LogStore {
     this.#lastIndex = index - 1;
   }
 
-  #applySlice(index: number, resultsFrom: number): AppliedPart['results'] {
+  #applySlice(index: number, resultsFrom: number): AppliedSlice['results'] {
     const results: { index: number; term: number; result: Uint8Array }[] = [];
     const untilMs = this.#options.nowMs() + APPLY_SLICE_MS;
     // Limit a slice to one term, so that its notice has an unambiguous term.
@@ -397,7 +397,7 @@ export class LogStore {
         }
         this.#applied = { ...this.#applied, index: entry.index, term };
         seen += 1;
-        if (seen % ENTRIES_PER_LOOK === 0 && this.#options.nowMs() >= untilMs) return results;
+        if (seen % ENTRIES_PER_CLOCK_CHECK === 0 && this.#options.nowMs() >= untilMs) return results;
       }
       if (this.#options.nowMs() >= untilMs) return results;
     }
@@ -410,12 +410,12 @@ export class LogStore {
     return this.#tail.take(from, index) ?? this.#opened.tables.readEntries(from, index, APPLY_READ_BYTES);
   }
 
-  #encodeNotice(): Notice {
+  #encodeNotice(): StateMachineNotice {
     const data = this.#machine.encodeNotice();
     return data === undefined ? undefined : { term: this.#applied.noticeTerm, data };
   }
 
-  #maybeNotice(): Notice {
+  #maybeNotice(): StateMachineNotice {
     const data = this.#machine.takeNotice();
     if (data === undefined) return undefined;
     this.#applied = { ...this.#applied, noticeTerm: this.#applied.term };
@@ -431,7 +431,7 @@ export class LogStore {
 
   #maybeCompact(): number | undefined {
     const before = this.#base.index;
-    for (let lot = 0; lot < MAX_LOTS_PER_SLICE; lot++) {
+    for (let pass = 0; pass < MAX_COMPACTIONS_PER_SLICE; pass++) {
       const to = this.#compactable();
       if (to <= this.#base.index) break;
       this.#compactTo(to);
@@ -444,7 +444,7 @@ export class LogStore {
    * `holdFactor` times its limits.
    */
   #compactable(): number {
-    const held = this.#holds.oldest(this.#shelf.oldestIndex) ?? this.applied;
+    const held = this.#pins.oldest(this.#snapshots.oldestIndex) ?? this.applied;
     return Math.max(
       this.#findCut(Math.min(held, this.applied), 1),
       this.#findCut(this.applied, this.#limits.holdFactor),
@@ -458,8 +458,8 @@ export class LogStore {
   #findCut(limit: number, factor: number): number {
     const { keepEntries, keepBytes } = this.#limits;
     const base = this.#base.index;
-    const to = Math.min(limit, base + COMPACT_LOT);
-    if (this.applied - base >= keepEntries * factor + COMPACT_LOT) return to;
+    const to = Math.min(limit, base + COMPACT_BATCH_SIZE);
+    if (this.applied - base >= keepEntries * factor + COMPACT_BATCH_SIZE) return to;
     const surplus = this.#bytes - keepBytes * factor;
     // Delete an extra eighth, so that not every slice has to compact.
     return surplus <= 0 ? base : this.#opened.tables.findCut(base + 1, to, surplus + keepBytes / 8);
@@ -478,14 +478,14 @@ export class LogStore {
 
   /* ---------------------------------------------------------------- snapshots */
 
-  async #shelve(): Promise<SnapshotInfo | undefined> {
+  async #createCachedSnapshot(): Promise<SnapshotInfo | undefined> {
     const id = this.#options.newId();
     try {
       // Pin the log before the first await, so that it cannot be compacted in between.
-      this.#holds.begin(this.applied);
-      const info = await this.#writeSnapshot(id, this.#shelf.pathOf(id), false);
+      this.#pins.begin(this.applied);
+      const info = await this.#writeSnapshot(id, this.#snapshots.pathOf(id), false);
       return this.#guard(() => {
-        this.#shelf.add(info);
+        this.#snapshots.add(info);
         return info;
       });
     } catch {
@@ -520,12 +520,12 @@ export class LogStore {
     const { index, term, configuration } = snapshot;
     const { database, tables, file } = this.#opened;
     const { migrations } = this.#options;
-    const place = { clusterId: standing.clusterId, migrations, format: formatOf(database) };
-    const { noticeTerm, format } = this.#reception.finish(snapshot, place);
-    database.prepare('ATTACH ? AS received').run(this.#reception.path);
+    const target = { clusterId: standing.clusterId, migrations, format: formatOf(database) };
+    const { noticeTerm, format } = this.#receiver.finish(snapshot, target);
+    database.prepare('ATTACH ? AS received').run(this.#receiver.path);
     this.#begin();
     migrate(database, file, migrations, format);
-    replaceStateTables(database, 'received', this.#reception.path);
+    replaceStateTables(database, 'received', this.#receiver.path);
     tables.deleteTo(this.#lastIndex);
     this.#base = { index, term, configuration };
     this.#applied = { index, term, noticeTerm };
@@ -538,7 +538,7 @@ export class LogStore {
     this.#write(batch);
     database.exec('COMMIT');
     database.exec('DETACH received');
-    this.#reception.discard();
+    this.#receiver.discard();
     this.#machine = this.#createMachine();
     this.#notice = this.#encodeNotice();
     return index;
@@ -547,7 +547,7 @@ export class LogStore {
 
 function putNewMember({ database, tables }: LogDatabase, memberId: string): void {
   database.transaction(() =>
-    putFirstRows(tables, {
+    putInitialRaftRows(tables, {
       identity: { memberId, name: '', standing: { kind: 'empty' } },
       hardState: { term: 0, vote: undefined, commit: 0 },
       base: { index: 0, term: 0, configuration: EMPTY_CONFIGURATION },
@@ -559,7 +559,7 @@ function putNewMember({ database, tables }: LogDatabase, memberId: string): void
 /** Deletes temporary snapshot files left by a crash. */
 function removeLeftovers(directory: string): void {
   const names = readdirSync(directory).filter(
-    (name) => SnapshotShelf.isLeftover(name) || SnapshotReception.isLeftover(name),
+    (name) => SnapshotCache.isLeftover(name) || SnapshotReceiver.isLeftover(name),
   );
   for (const name of names) rmSync(join(directory, name), { force: true });
   if (names.length > 0) syncDirectory(directory);

@@ -10,7 +10,7 @@ import { type MessagePort, receiveMessageOnPort, type TransferListItem } from 'n
 import { unreachable } from '../../base/assert.js';
 import { flattenError } from '../../base/plain-error.js';
 import type { LogStore } from './log-store.js';
-import { gather, pack, transferable } from './pack.js';
+import { packEntries, pack, transferable } from './pack.js';
 import { APPLY_COMMIT_MS, type LogReply, type LogRequest } from './protocol.js';
 
 /**
@@ -44,7 +44,7 @@ class LogWorker {
   #applyTo = 0;
   #resultsFrom = 0;
   #waiting: Waiting[] = [];
-  #isTurnAsked = false;
+  #isRunScheduled = false;
   #commitTimer: NodeJS.Timeout | undefined;
   #failure: LogReply | undefined;
   #isClosed = false;
@@ -57,7 +57,7 @@ class LogWorker {
     this.#attempt(() => {
       this.#store = open();
       const loaded = this.#store.load();
-      const { entries, buffer } = gather(loaded.stored.recent);
+      const { entries, buffer } = packEntries(loaded.stored.recent);
       this.#post({ kind: 'opened', ...loaded, stored: { ...loaded.stored, recent: entries } }, [buffer]);
     });
     this.#port.on('message', (request: LogRequest) => this.#onRequests(request));
@@ -69,14 +69,14 @@ class LogWorker {
     while (request !== undefined) {
       const current: LogRequest = request;
       if (this.#failure !== undefined) this.#refuse(current);
-      else this.#attempt((store) => this.#carryOut(store, current));
+      else this.#attempt((store) => this.#execute(store, current));
       if (current.kind === 'close') return;
       request = receiveMessageOnPort(this.#port)?.message as LogRequest | undefined;
     }
-    this.#turn();
+    this.#runPending();
   }
 
-  #carryOut(store: LogStore, request: LogRequest): void {
+  #execute(store: LogStore, request: LogRequest): void {
     switch (request.kind) {
       case 'persist':
         this.#persist(store, request);
@@ -86,14 +86,14 @@ class LogWorker {
         this.#resultsFrom = request.resultsFrom ?? 0;
         return;
       case 'keep-standing':
-        store.keepStanding(request.standing, request.configuration);
+        store.saveBootstrapState(request.standing, request.configuration);
         this.#uncommitted.push({ kind: 'standing-kept' });
         return;
       case 'keep-name':
-        store.keepName(request.name);
+        store.saveName(request.name);
         return;
       case 'read-log': {
-        const { entries, buffer } = gather(store.readLog(request.fromIndex, request.toIndex, request.maxBytes));
+        const { entries, buffer } = packEntries(store.readLog(request.fromIndex, request.toIndex, request.maxBytes));
         this.#post({ kind: 'log-read', to: request.to, entries }, [buffer]);
         return;
       }
@@ -110,7 +110,7 @@ class LogWorker {
         this.#waiting.push({ index: this.#applyTo, request });
         return;
       case 'condemn':
-        store.condemn(request.why);
+        store.markDataLoss(request.why);
         return;
       case 'close':
         this.#close(store);
@@ -141,21 +141,21 @@ class LogWorker {
   }
 
   /** Commits pending writes, applies one slice, and answers the requests that were waiting for it. */
-  #turn(): void {
+  #runPending(): void {
     if (this.#failure !== undefined || this.#isClosed) return;
     this.#attempt((store) => {
       if (this.#uncommitted.length > 0) this.#commit(store);
       if (store.applied < this.#applyTo) this.#apply(store);
       this.#answerWaiting(store);
-      if (store.applied < this.#applyTo) this.#askTurn();
-      this.#watchOpen(store);
+      if (store.applied < this.#applyTo) this.#scheduleRun();
+      this.#scheduleCommit(store);
     });
   }
 
   #apply(store: LogStore): void {
     const { index, results, notice, shared, compacted } = store.apply(this.#applyTo, this.#resultsFrom);
     const { views, buffer } = pack(results.map(({ result }) => result));
-    const packed = results.map((told, at) => ({ ...told, result: views[at] as Uint8Array }));
+    const packed = results.map((entryResult, at) => ({ ...entryResult, result: views[at] as Uint8Array }));
     this.#post({ kind: 'applied', index, results: packed, notice, shared }, [buffer]);
     if (compacted !== undefined) this.#post({ kind: 'compacted', index: compacted });
   }
@@ -183,7 +183,7 @@ class LogWorker {
   #openSnapshot(store: LogStore, to: string): void {
     void store.openSnapshot().then((snapshot) => {
       if (this.#failure === undefined) this.#post({ kind: 'snapshot-opened', to, snapshot });
-      this.#turn();
+      this.#runPending();
     });
   }
 
@@ -199,7 +199,7 @@ class LogWorker {
       (snapshot) => this.#post({ kind: 'snapshot-saved', requestId, snapshot, error: undefined }),
       (error: unknown) => {
         this.#post({ kind: 'snapshot-saved', requestId, snapshot: undefined, error: flattenError(error) });
-        this.#turn();
+        this.#runPending();
       },
     );
   }
@@ -213,17 +213,17 @@ class LogWorker {
     this.#port.close();
   }
 
-  #askTurn(): void {
-    if (this.#isTurnAsked) return;
-    this.#isTurnAsked = true;
+  #scheduleRun(): void {
+    if (this.#isRunScheduled) return;
+    this.#isRunScheduled = true;
     setImmediate(() => {
-      this.#isTurnAsked = false;
-      this.#turn();
+      this.#isRunScheduled = false;
+      this.#runPending();
     });
   }
 
   /** Ensures that an open transaction is committed within `APPLY_COMMIT_MS`. */
-  #watchOpen(store: LogStore): void {
+  #scheduleCommit(store: LogStore): void {
     if (!store.isOpen || this.#commitTimer !== undefined) return;
     this.#commitTimer = setTimeout(() => {
       this.#commitTimer = undefined;

@@ -7,7 +7,7 @@ import type { Entry } from '../core/protocol.js';
 const EMPTY = new Uint8Array(0);
 
 /** Returns copies of the entries whose data shares one transferable buffer. */
-export function gather(entries: readonly Entry[]): {
+export function packEntries(entries: readonly Entry[]): {
   readonly entries: readonly Entry[];
   readonly buffer: ArrayBuffer;
 } {

@@ -9,7 +9,7 @@
  */
 import type { Database } from 'better-sqlite3';
 import type { PlainError } from '../../base/plain-error.js';
-import type { Standing } from '../core/bootstrap/protocol.js';
+import type { BootstrapState } from '../core/bootstrap/protocol.js';
 import type { Configuration, MemberId } from '../core/configuration.js';
 import type { Entry, PersistBatch, SnapshotInfo, StoredState } from '../core/protocol.js';
 
@@ -70,7 +70,7 @@ export interface Identity {
   readonly memberId: MemberId;
   /** The stored `--name`. Empty if none has been recorded, as in directories that predate member names. */
   readonly name: string;
-  readonly standing: Standing;
+  readonly standing: BootstrapState;
 }
 
 export type LogRequest =
@@ -82,7 +82,7 @@ export type LogRequest =
    * Persists the bootstrap state; answered by `standing-kept`. For a `member`, `configuration` becomes the log's base
    * at index 0.
    */
-  | { readonly kind: 'keep-standing'; readonly standing: Standing; readonly configuration: Configuration | undefined }
+  | { readonly kind: 'keep-standing'; readonly standing: BootstrapState; readonly configuration: Configuration | undefined }
   /** Persists a changed member name. */
   | { readonly kind: 'keep-name'; readonly name: string }
   | {
@@ -121,7 +121,7 @@ export type LogReply =
       readonly kind: 'opened';
       readonly identity: Identity;
       readonly stored: StoredState;
-      readonly notice: Notice;
+      readonly notice: StateMachineNotice;
       /** `encodeShared` of the state machine. */
       readonly shared?: Uint8Array | undefined;
       /** Voters of the cluster from whose snapshot the directory was restored. Empty if it was not restored. */
@@ -139,7 +139,7 @@ export type LogReply =
       readonly index: number;
       readonly results: readonly { readonly index: number; readonly term: number; readonly result: Uint8Array }[];
       /** Set if an applied entry wrote the notice, even with an unchanged value. */
-      readonly notice: Notice;
+      readonly notice: StateMachineNotice;
       /** `takeShared` of the state machine. */
       readonly shared?: Uint8Array | undefined;
     }
@@ -147,7 +147,7 @@ export type LogReply =
   | {
       readonly kind: 'installed';
       readonly index: number;
-      readonly notice: Notice;
+      readonly notice: StateMachineNotice;
       /** `encodeShared` of the state machine. */
       readonly shared?: Uint8Array | undefined;
     }
@@ -177,4 +177,4 @@ export type LogReply =
   | { readonly kind: 'failed'; readonly error: PlainError };
 
 /** `encodeNotice` of the state machine, with the term of the entry that wrote it last. */
-export type Notice = { readonly term: number; readonly data: Uint8Array } | undefined;
+export type StateMachineNotice = { readonly term: number; readonly data: Uint8Array } | undefined;

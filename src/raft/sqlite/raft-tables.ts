@@ -13,7 +13,7 @@ import { decodeProtobuf, encodeProtobuf } from '../../wire/codec.js';
 import * as raft from '../../wire/gen/mesoctl-raft.js';
 import type { Int64 } from '../../wire/int64.js';
 import type { MessageType } from '../../wire/schema.js';
-import type { Standing } from '../core/bootstrap/protocol.js';
+import type { BootstrapState } from '../core/bootstrap/protocol.js';
 import type { Configuration, MemberId } from '../core/configuration.js';
 import type { Entry, HardState, StoredState } from '../core/protocol.js';
 import {
@@ -23,10 +23,10 @@ import {
   encodeConfiguration,
   wholeNumber,
 } from '../wire-configuration.js';
-import { corrupt, newer } from './log-error.js';
+import { corrupt, newerFormatError } from './log-error.js';
 import type { Identity } from './protocol.js';
 
-export const OWN_TABLES = 'raft_';
+export const RAFT_TABLE_PREFIX = 'raft_';
 
 /** The migration step that creates the Raft tables. It has been released and must not change. */
 export function createRaftTables(database: Database): void {
@@ -68,7 +68,7 @@ const EMPTY = new Uint8Array(0);
 /** Size counted for each entry in addition to its data. */
 const ENTRY_OVERHEAD_BYTES = 32;
 /** Rows per INSERT. Batching halves the cost per entry. */
-const LOT = 8;
+const ROWS_PER_INSERT = 8;
 
 export class RaftTables {
   readonly #database: Database;
@@ -76,7 +76,7 @@ export class RaftTables {
   readonly #putState: Statement;
   readonly #getState: Statement<[string], { value: Buffer; crc: number }>;
   readonly #putOne: Statement;
-  readonly #putLot: Statement;
+  readonly #putBatch: Statement;
   readonly #deleteFrom: Statement;
   readonly #deleteTo: Statement;
   readonly #select: Statement<[number, number], EntryRow>;
@@ -91,7 +91,7 @@ export class RaftTables {
     this.#putState = database.prepare('INSERT OR REPLACE INTO raft_state VALUES (?, ?, ?)');
     this.#getState = database.prepare('SELECT value, crc FROM raft_state WHERE key = ?');
     this.#putOne = database.prepare('INSERT INTO raft_entries VALUES (?, ?, ?, ?, ?)');
-    this.#putLot = database.prepare(`INSERT INTO raft_entries VALUES ${Array(LOT).fill('(?, ?, ?, ?, ?)').join(', ')}`);
+    this.#putBatch = database.prepare(`INSERT INTO raft_entries VALUES ${Array(ROWS_PER_INSERT).fill('(?, ?, ?, ?, ?)').join(', ')}`);
     this.#deleteFrom = database.prepare('DELETE FROM raft_entries WHERE idx >= ?');
     this.#deleteTo = database.prepare('DELETE FROM raft_entries WHERE idx <= ?');
     this.#select = database
@@ -117,9 +117,9 @@ export class RaftTables {
   putEntries(entries: readonly Entry[]): void {
     const values = this.#values;
     let at = 0;
-    for (; at + LOT <= entries.length; at += LOT) {
-      for (let i = 0; i < LOT; i++) this.#spread(entries[at + i] as Entry, i * 5);
-      this.#putLot.run(values);
+    for (; at + ROWS_PER_INSERT <= entries.length; at += ROWS_PER_INSERT) {
+      for (let i = 0; i < ROWS_PER_INSERT; i++) this.#spread(entries[at + i] as Entry, i * 5);
+      this.#putBatch.run(values);
     }
     values.length = 0;
     for (; at < entries.length; at++) {
@@ -209,7 +209,7 @@ export class RaftTables {
       throw corrupt(this.#file, `entry ${index} of its log has a wrong checksum`);
     if (kind === DATA) return { index, term, body: { kind: 'data', data: body } };
     if (kind === NO_OP) return { index, term, body: { kind: 'no-op' } };
-    if (kind !== CONFIGURATION) throw newer(this.#file, kind, CONFIGURATION);
+    if (kind !== CONFIGURATION) throw newerFormatError(this.#file, kind, CONFIGURATION);
     const configuration = decodeConfiguration(body);
     if (isRejection(configuration)) throw corrupt(this.#file, `entry ${index} of its log: ${configuration.message}`);
     return { index, term, body: { kind: 'configuration', configuration } };
@@ -227,12 +227,12 @@ export class RaftTables {
   }
 
   putIdentity({ memberId, name, standing }: Identity): void {
-    this.#put('identity', raft.Identity, { member_id: memberId, name, ...standingToWire(standing) });
+    this.#put('identity', raft.Identity, { member_id: memberId, name, ...bootstrapStateToWire(standing) });
   }
 
   getIdentity(): Identity {
     const row = this.#get('identity', raft.Identity);
-    return { memberId: row.member_id, name: row.name, standing: this.#standingOf(row) };
+    return { memberId: row.member_id, name: row.name, standing: this.#bootstrapStateOf(row) };
   }
 
   /**
@@ -276,7 +276,7 @@ export class RaftTables {
   }
 
   /** Returns the voters of the cluster that this directory was restored from. Empty if it was not restored. */
-  getReplaced(): readonly MemberId[] {
+  getPredecessorVoters(): readonly MemberId[] {
     if (this.#getState.get('origin') === undefined) return [];
     return this.#configuration(this.#get('origin', raft.Base).configuration).voters;
   }
@@ -331,7 +331,7 @@ export class RaftTables {
     return configuration;
   }
 
-  #standingOf({ standing, cluster_id: clusterId, promised }: raft.Identity): Standing {
+  #bootstrapStateOf({ standing, cluster_id: clusterId, promised }: raft.Identity): BootstrapState {
     if (standing === 'EMPTY') return { kind: 'empty' };
     if (clusterId !== undefined && standing === 'MEMBER') return { kind: 'member', clusterId };
     if (clusterId !== undefined && promised !== undefined && standing === 'PROMISED')
@@ -349,7 +349,7 @@ function stateCrc(key: string, value: Uint8Array): number {
   return crc32(value, crc32(key));
 }
 
-function standingToWire(standing: Standing): Omit<raft.Identity, 'member_id' | 'name'> {
+function bootstrapStateToWire(standing: BootstrapState): Omit<raft.Identity, 'member_id' | 'name'> {
   switch (standing.kind) {
     case 'empty':
       return { standing: 'EMPTY' };
@@ -367,7 +367,7 @@ function standingToWire(standing: Standing): Omit<raft.Identity, 'member_id' | '
 }
 
 /** The rows that a database needs before it can be opened as a Raft log. */
-export interface FirstRows {
+export interface InitialRaftRows {
   readonly identity: Identity;
   readonly hardState: HardState;
   readonly base: Base;
@@ -375,7 +375,7 @@ export interface FirstRows {
 }
 
 /** Initializes the Raft state of a new directory, a restored one, or one migrated from a format without members. */
-export function putFirstRows(tables: RaftTables, { identity, hardState, base, applied }: FirstRows): void {
+export function putInitialRaftRows(tables: RaftTables, { identity, hardState, base, applied }: InitialRaftRows): void {
   assert(applied.index >= base.index, 'what is not in the log is in the state machine');
   tables.putIdentity(identity);
   tables.putHardState(hardState);

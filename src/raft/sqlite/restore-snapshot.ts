@@ -12,7 +12,7 @@ import { type Migration, schemaCrcOf } from './log-database.js';
 import { fileError } from './log-error.js';
 import type { Identity } from './protocol.js';
 import { publishFile } from './publish-file.js';
-import { putFirstRows, RaftTables } from './raft-tables.js';
+import { putInitialRaftRows, RaftTables } from './raft-tables.js';
 import { readSnapshotFile, type SnapshotFileInfo } from './snapshot-file.js';
 import { unsealSnapshot } from './snapshot-reception.js';
 
@@ -99,7 +99,7 @@ function writeMember(part: string, file: string, info: SnapshotFileInfo, restore
     const { index, term, identity, configuration } = restored;
     database.transaction(() => {
       tables.putFormat(format, schemaCrcOf(database, 'main'));
-      putFirstRows(tables, {
+      putInitialRaftRows(tables, {
         identity,
         hardState: { term: term + LOST_TERMS, vote: undefined, commit: index },
         base: { index, term, configuration },

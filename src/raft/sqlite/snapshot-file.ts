@@ -13,7 +13,7 @@ import { decodeProtobuf, encodeProtobuf } from '../../wire/codec.js';
 import * as raft from '../../wire/gen/mesoctl-raft.js';
 import type { Configuration } from '../core/configuration.js';
 import { configurationFromWire, configurationToWire, wholeNumber } from '../wire-configuration.js';
-import { corruptSnapshot, fileError, newer } from './log-error.js';
+import { corruptSnapshot, fileError, newerFormatError } from './log-error.js';
 
 const VERSION = 1;
 const MAGIC = Buffer.from('MESOSNAP');
@@ -85,7 +85,7 @@ function readOpened(descriptor: number, path: string): SnapshotFileInfo {
 function decodeTrailer(bytes: Uint8Array, path: string, databaseBytes: number): Omit<SnapshotFileInfo, 'sizeBytes'> {
   const trailer = decodeProtobuf(raft.SnapshotTrailer, bytes);
   if (isRejection(trailer)) throw corruptSnapshot(path, trailer.message);
-  if (trailer.version > VERSION) throw newer(path, trailer.version, VERSION);
+  if (trailer.version > VERSION) throw newerFormatError(path, trailer.version, VERSION);
   const configuration = configurationFromWire(trailer.configuration);
   if (isRejection(configuration)) throw corruptSnapshot(path, configuration.message);
   const [index, term] = [wholeNumber(trailer.index), wholeNumber(trailer.term)];

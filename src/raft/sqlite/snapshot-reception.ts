@@ -15,7 +15,7 @@ import { readSnapshotFile, type SnapshotFileInfo } from './snapshot-file.js';
 const RECEIVED = 'received.snapshot';
 
 /** The database into which a snapshot is installed. */
-export interface SnapshotPlace {
+export interface SnapshotTarget {
   readonly clusterId: string;
   readonly migrations: readonly Migration[];
   /** The current format of the target database. */
@@ -24,7 +24,7 @@ export interface SnapshotPlace {
 
 type Chunk = NonNullable<PersistBatch['chunk']>;
 
-export class SnapshotReception {
+export class SnapshotReceiver {
   readonly path: string;
   #receiving: { readonly id: string; readonly descriptor: number; bytes: number } | undefined;
 
@@ -51,7 +51,7 @@ export class SnapshotReception {
    * Verifies the received file and migrates it to the target's format if that is newer. Returns its metadata with the
    * resulting format.
    */
-  finish(snapshot: SnapshotInfo, { clusterId, migrations, format }: SnapshotPlace): SnapshotFileInfo {
+  finish(snapshot: SnapshotInfo, { clusterId, migrations, format }: SnapshotTarget): SnapshotFileInfo {
     const receiving = this.#receiving;
     assert(
       receiving?.id === snapshot.id && receiving.bytes === snapshot.sizeBytes,

@@ -11,16 +11,16 @@ import { readAt } from './snapshot-file.js';
 
 const PREFIX = 'snapshot-';
 
-interface Shelved {
+interface CachedSnapshot {
   readonly info: SnapshotInfo;
   readonly path: string;
   readonly descriptor: number;
   readers: number;
 }
 
-export class SnapshotShelf {
+export class SnapshotCache {
   readonly #directory: string;
-  readonly #shelved = new Map<string, Shelved>();
+  readonly #snapshots = new Map<string, CachedSnapshot>();
 
   constructor(directory: string) {
     this.#directory = directory;
@@ -36,52 +36,52 @@ export class SnapshotShelf {
 
   /** The lowest index of any open snapshot. */
   get oldestIndex(): number | undefined {
-    const indexes = [...this.#shelved.values()].map(({ info }) => info.index);
+    const indexes = [...this.#snapshots.values()].map(({ info }) => info.index);
     return indexes.length === 0 ? undefined : Math.min(...indexes);
   }
 
   /** Adds a reader to an open snapshot whose index is at least `baseIndex`, and returns it if there is one. */
   reuse(baseIndex: number): SnapshotInfo | undefined {
-    for (const shelved of this.#shelved.values()) {
-      if (shelved.info.index < baseIndex) continue;
-      shelved.readers += 1;
-      return shelved.info;
+    for (const cached of this.#snapshots.values()) {
+      if (cached.info.index < baseIndex) continue;
+      cached.readers += 1;
+      return cached.info;
     }
     return undefined;
   }
 
   /** Registers the file at `pathOf(info.id)` with one reader. */
   add(info: SnapshotInfo): void {
-    assert(!this.#shelved.has(info.id), 'an id names one file');
+    assert(!this.#snapshots.has(info.id), 'an id names one file');
     const path = this.pathOf(info.id);
-    this.#shelved.set(info.id, { info, path, descriptor: openSync(path, 'r'), readers: 1 });
+    this.#snapshots.set(info.id, { info, path, descriptor: openSync(path, 'r'), readers: 1 });
   }
 
   /** Reads a chunk. Returns undefined if the snapshot is not open. */
   read(id: string, offset: number, maxBytes: number): Uint8Array | undefined {
-    const shelved = this.#shelved.get(id);
-    if (shelved === undefined) return undefined;
-    const count = Math.max(0, Math.min(maxBytes, shelved.info.sizeBytes - offset));
-    return readAt(shelved.descriptor, offset, count);
+    const cached = this.#snapshots.get(id);
+    if (cached === undefined) return undefined;
+    const count = Math.max(0, Math.min(maxBytes, cached.info.sizeBytes - offset));
+    return readAt(cached.descriptor, offset, count);
   }
 
   /** Returns the index of the snapshot if that was its last reader. */
   release(id: string): number | undefined {
-    const shelved = this.#shelved.get(id);
-    if (shelved === undefined) return undefined;
-    shelved.readers -= 1;
-    if (shelved.readers > 0) return undefined;
-    this.#remove(shelved);
-    return shelved.info.index;
+    const cached = this.#snapshots.get(id);
+    if (cached === undefined) return undefined;
+    cached.readers -= 1;
+    if (cached.readers > 0) return undefined;
+    this.#remove(cached);
+    return cached.info.index;
   }
 
   close(): void {
-    for (const shelved of this.#shelved.values()) this.#remove(shelved);
+    for (const cached of this.#snapshots.values()) this.#remove(cached);
   }
 
-  #remove({ info, path, descriptor }: Shelved): void {
+  #remove({ info, path, descriptor }: CachedSnapshot): void {
     closeSync(descriptor);
     rmSync(path, { force: true });
-    this.#shelved.delete(info.id);
+    this.#snapshots.delete(info.id);
   }
 }

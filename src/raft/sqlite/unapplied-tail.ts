@@ -38,7 +38,7 @@ export class UnappliedTail {
   }
 
   /** Evicts the entries up to `index`. */
-  forgetTo(index: number): void {
+  evictTo(index: number): void {
     const first = this.#entries[0]?.index;
     if (first === undefined || index < first) return;
     const count = index + 1 - first;

@@ -10,7 +10,7 @@ import { syncDirectory } from './publish-file.js';
 
 const NAME = 'forgotten-entries';
 
-export function keepVerdict(directory: string, why: string): void {
+export function writeDataLossMarker(directory: string, why: string): void {
   const descriptor = openSync(join(directory, NAME), 'w', 0o600);
   try {
     writeSync(descriptor, why);
@@ -22,7 +22,7 @@ export function keepVerdict(directory: string, why: string): void {
 }
 
 /** Throws WORK_DIR_CORRUPT if the directory has a data-loss marker. */
-export function checkVerdict(directory: string): void {
+export function checkDataLossMarker(directory: string): void {
   const file = join(directory, NAME);
   if (!existsSync(file)) return;
   const why = readFileSync(file, 'utf8');

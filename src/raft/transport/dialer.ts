@@ -21,7 +21,7 @@ export interface DialerOptions {
 }
 
 /** How the last connection went, which determines the retry delay. */
-export type Outlook =
+export type RetryClass =
   | 'good' // the connection was healthy for a while
   | 'bad'
   | 'hopeless' // the handshake was refused, which an operator must fix
@@ -38,8 +38,8 @@ export class Dialer {
   #timer: NodeJS.Timeout | undefined;
   /** Attempts without success since the last good connection. */
   #failures = 0;
-  /** Whether `hurry` may skip the current delay. Allowed once per attempt. */
-  #canHurry = false;
+  /** Whether `retryNow` may skip the current delay. Allowed once per attempt. */
+  #canRetryNow = false;
 
   constructor(options: DialerOptions) {
     this.#options = options;
@@ -52,24 +52,24 @@ export class Dialer {
   }
 
   /** Schedules the next attempt after a connection closed or failed. */
-  again(outlook: Outlook): void {
-    if (outlook === 'good') this.#failures = 0;
-    this.#canHurry = outlook === 'good' || outlook === 'bad';
-    this.#wait(this.#jittered(this.#waitMs(outlook)));
+  again(retryClass: RetryClass): void {
+    if (retryClass === 'good') this.#failures = 0;
+    this.#canRetryNow = retryClass === 'good' || retryClass === 'bad';
+    this.#wait(this.#jittered(this.#waitMs(retryClass)));
     this.#failures += 1;
   }
 
-  #waitMs(outlook: Outlook): number {
+  #waitMs(retryClass: RetryClass): number {
     const { reconnectMinMs, reconnectMaxMs } = this.#options.limits;
-    if (outlook === 'self') return SELF_RETRY_MS;
-    if (outlook === 'hopeless') return reconnectMaxMs;
+    if (retryClass === 'self') return SELF_RETRY_MS;
+    if (retryClass === 'hopeless') return reconnectMaxMs;
     return Math.min(reconnectMaxMs, reconnectMinMs * 2 ** Math.min(this.#failures, MAX_DOUBLINGS));
   }
 
   /** Retries immediately, because the peer has connected to this member and so is up. */
-  hurry(): void {
-    if (this.#timer === undefined || !this.#canHurry) return;
-    this.#canHurry = false;
+  retryNow(): void {
+    if (this.#timer === undefined || !this.#canRetryNow) return;
+    this.#canRetryNow = false;
     this.#wait(0);
   }
 
@@ -119,7 +119,7 @@ export class Dialer {
     socket.once('close', () => fail('the connection was lost'));
     socket.once(trust === undefined ? 'connect' : 'secureConnect', () => {
       if (socket.destroyed) return;
-      if (isOwnEcho(socket)) {
+      if (isSelfConnection(socket)) {
         fail('nobody listens there');
         return;
       }
@@ -136,7 +136,7 @@ export class Dialer {
  * Detects a TCP self-connection. When dialling an unused local port, the kernel may pick that same port as the source.
  * The socket then connects to itself and prevents the peer from binding.
  */
-function isOwnEcho({ localAddress, localPort, remoteAddress, remotePort }: Socket): boolean {
+function isSelfConnection({ localAddress, localPort, remoteAddress, remotePort }: Socket): boolean {
   return localPort === remotePort && localAddress === remoteAddress;
 }
 

@@ -1,10 +1,10 @@
 /** Validates the peer handshake. Both sides run the same checks and reach the same result. Pure. */
 import { createHash, timingSafeEqual } from 'node:crypto';
-import type { Introduction } from '../core/bootstrap/protocol.js';
-import { type Hello, PEER_VERSION, type Refusal } from './peer-protocol.js';
+import type { PeerAnnouncement } from '../core/bootstrap/protocol.js';
+import { type Hello, PEER_VERSION, type HandshakeRejection } from './peer-protocol.js';
 
-export interface Self {
-  readonly introduction: Introduction;
+export interface LocalPeerIdentity {
+  readonly introduction: PeerAnnouncement;
   /** This process's random instance id, in hexadecimal. */
   readonly instance: string;
   readonly credential: Uint8Array | undefined;
@@ -14,7 +14,7 @@ export interface Self {
  * Returns the reason to refuse a peer's Hello, or undefined to accept it. Cluster details are revealed only after the
  * credential matches.
  */
-export function refusalOf(hello: Hello, self: Self): Refusal | undefined {
+export function validateHello(hello: Hello, self: LocalPeerIdentity): HandshakeRejection | undefined {
   const { min, max } = PEER_VERSION;
   if (hello.minVersion > max || hello.maxVersion < min)
     return {
@@ -27,12 +27,12 @@ export function refusalOf(hello: Hello, self: Self): Refusal | undefined {
   if (hello.instance === self.instance)
     return { code: 'SELF', message: 'the address leads to the member that dialled' };
   if (hello.introduction.member.id === self.introduction.member.id)
-    return { code: 'PROTOCOL', message: sameIdText(hello.introduction) };
-  return clusterRefusal(hello.introduction, self.introduction);
+    return { code: 'PROTOCOL', message: duplicateIdMessage(hello.introduction) };
+  return validateSameCluster(hello.introduction, self.introduction);
 }
 
 /** Refuses a peer that belongs to another cluster. Checked again whenever either side becomes a member. */
-export function clusterRefusal(other: Introduction, own: Introduction): Refusal | undefined {
+export function validateSameCluster(other: PeerAnnouncement, own: PeerAnnouncement): HandshakeRejection | undefined {
   if (other.standing !== 'member' || own.standing !== 'member' || other.clusterId === own.clusterId) return undefined;
   return {
     code: 'CLUSTER',
@@ -40,7 +40,7 @@ export function clusterRefusal(other: Introduction, own: Introduction): Refusal 
   };
 }
 
-export function sameIdText({ member }: Introduction): string {
+export function duplicateIdMessage({ member }: PeerAnnouncement): string {
   return `two processes say that they are member ${member.id} (${member.name} at ${member.address}): was its directory copied?`;
 }
 

@@ -66,16 +66,16 @@ export function messageFromWire(wire: peer.PeerRecord, direction: Direction): Me
   const unchecked = unpack(wire, direction);
   if (unchecked === undefined) return reject('invalid', 'a record of a kind that this version does not know');
   if (isRejection(unchecked)) return unchecked;
-  return brokenNumber(unchecked) ?? brokenRule(unchecked) ?? unchecked;
+  return validateNumbers(unchecked) ?? validateMessage(unchecked) ?? unchecked;
 }
 
 /** Validates an append decoded by append-codec.ts, and adds its sender and receiver. */
 export function appendFrom(decoded: DecodedAppend, { from, to }: Direction): Message | Rejection {
   const message: AppendRequest = { kind: 'append', from, to, ...decoded };
-  return brokenAppend(message) ?? message;
+  return validateAppend(message) ?? message;
 }
 
-/** Converts an int64. Out-of-range values become NaN, which `brokenNumber` rejects. */
+/** Converts an int64. Out-of-range values become NaN, which `validateNumbers` rejects. */
 function whole(value: Int64): number {
   return wholeNumber(value) ?? Number.NaN;
 }
@@ -200,28 +200,28 @@ function bodyFrom(data: Uint8Array | undefined, wire: peer.Entry['configuration'
 
 /* ---------------------------------------------------------------- rules */
 
-function brokenNumber(message: Message): Rejection | undefined {
+function validateNumbers(message: Message): Rejection | undefined {
   for (const value of Object.values(message))
     if (Number.isNaN(value)) return reject('invalid', `a number of a ${message.kind} is larger than any can be`);
   return undefined;
 }
 
-function brokenRule(message: Message): Rejection | undefined {
+function validateMessage(message: Message): Rejection | undefined {
   switch (message.kind) {
     case 'append':
-      return brokenAppend(message);
+      return validateAppend(message);
     case 'heartbeat':
     case 'timeout-now':
-      return brokenTerm(message);
+      return validateTerm(message);
     case 'pre-vote':
     case 'vote':
       if (message.lastTerm > message.term) return reject('invalid', `a ${message.kind} of a term before its log's`);
-      return brokenTerm(message);
+      return validateTerm(message);
     case 'snapshot-chunk': {
       const { snapshot, offset, data, term } = message;
       if (offset + data.length > snapshot.sizeBytes) return reject('invalid', 'a chunk behind the end of its snapshot');
       if (snapshot.term > term) return reject('invalid', 'a snapshot of a later term than its leader');
-      return brokenTerm(message);
+      return validateTerm(message);
     }
     default:
       return undefined;
@@ -229,11 +229,11 @@ function brokenRule(message: Message): Rejection | undefined {
 }
 
 /** Rejects a request with term 0. A member in term 0 only sends responses. */
-function brokenTerm({ kind, term }: Message): Rejection | undefined {
+function validateTerm({ kind, term }: Message): Rejection | undefined {
   return term === 0 ? reject('invalid', `a ${kind} of term 0`) : undefined;
 }
 
-function brokenAppend(message: AppendRequest): Rejection | undefined {
+function validateAppend(message: AppendRequest): Rejection | undefined {
   let newest = message.prevTerm;
   for (const { term } of message.entries) {
     if (!(term >= newest) || term === 0) return reject('invalid', 'terms of entries go back, or are none');
@@ -242,5 +242,5 @@ function brokenAppend(message: AppendRequest): Rejection | undefined {
   if (newest > message.term) return reject('invalid', 'an entry of a later term than its leader');
   if (!Number.isSafeInteger(message.prevIndex + message.entries.length))
     return reject('invalid', 'an index is larger than any can be');
-  return brokenTerm(message);
+  return validateTerm(message);
 }

@@ -6,24 +6,24 @@ import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { decodeProtobuf } from '../../wire/codec.js';
 import * as peer from '../../wire/gen/mesoctl-peer.js';
 import type { Standing as WireStanding } from '../../wire/gen/mesoctl-raft.js';
-import type { BootstrapMessage, Introduction, RefuseCode, Standing } from '../core/bootstrap/protocol.js';
+import type { BootstrapMessage, PeerAnnouncement, RefuseCode, BootstrapState } from '../core/bootstrap/protocol.js';
 import { configurationFromWire, configurationToWire } from '../wire-configuration.js';
 import { decodeAppend, startsAppend } from './append-codec.js';
 import { appendFrom, encodePeerRecord, messageFromWire } from './message-codec.js';
-import type { Direction, Hello, PeerFrame, Refusal, RefusalCode } from './peer-protocol.js';
+import type { Direction, Hello, PeerFrame, HandshakeRejection, HandshakeRejectionCode } from './peer-protocol.js';
 
 /** Maximum length, in characters, of an id, name, address or digest from a peer. */
 const MAX_TEXT = 1024;
 /** A peer's refusal message is truncated to this many characters. */
-const MAX_SHOWN = 500;
+const MAX_REFUSAL_CHARS = 500;
 const INSTANCE_BYTES = 16;
 
-const WIRE_STANDING: Readonly<Record<Standing['kind'], WireStanding>> = {
+const WIRE_STANDING: Readonly<Record<BootstrapState['kind'], WireStanding>> = {
   empty: 'EMPTY',
   promised: 'PROMISED',
   member: 'MEMBER',
 };
-const STANDING: Readonly<Record<WireStanding, Standing['kind'] | undefined>> = {
+const STANDING: Readonly<Record<WireStanding, BootstrapState['kind'] | undefined>> = {
   UNKNOWN_STANDING: undefined,
   EMPTY: 'empty',
   PROMISED: 'promised',
@@ -50,7 +50,7 @@ const REFUSE_CODE: Readonly<Record<peer.Refuse_Code, RefuseCode | undefined>> = 
 
 export const KEEP_ALIVE_RECORD: Buffer = encodePeerRecord({ keep_alive: {} });
 
-export function encodeHello(hello: Hello & { readonly introduction: Introduction }): Buffer {
+export function encodeHello(hello: Hello & { readonly introduction: PeerAnnouncement }): Buffer {
   return encodePeerRecord({
     hello: {
       min_version: hello.minVersion,
@@ -62,11 +62,11 @@ export function encodeHello(hello: Hello & { readonly introduction: Introduction
   });
 }
 
-export function encodeIntroduction(introduction: Introduction): Buffer {
+export function encodeAnnouncement(introduction: PeerAnnouncement): Buffer {
   return encodePeerRecord({ introduction: introductionToWire(introduction) });
 }
 
-export function encodeRefusal({ code, message }: Refusal): Buffer {
+export function encodeRefusal({ code, message }: HandshakeRejection): Buffer {
   return encodePeerRecord({ refused: { code: peer.Refused_Code.numberOf.get(code) ?? 0, message } });
 }
 
@@ -74,7 +74,7 @@ export function encodeBootstrap(message: BootstrapMessage): Buffer {
   return encodePeerRecord(bootstrapToWire(message));
 }
 
-function introductionToWire(introduction: Introduction): peer.Introduction {
+function introductionToWire(introduction: PeerAnnouncement): peer.Introduction {
   const { member, standing, clusterId, peersDigest, features, apiAddress, version } = introduction;
   return {
     member: { id: member.id, name: member.name, address: member.address },
@@ -116,7 +116,7 @@ function bootstrapToWire(message: BootstrapMessage): peer.PeerRecord {
  */
 export function decodePeerRecord(record: Buffer, direction: Direction | undefined): PeerFrame | Rejection {
   if (direction !== undefined && startsAppend(record)) {
-    const append = decodeAppend(withoutBallast(record));
+    const append = decodeAppend(compactBuffer(record));
     if (append !== undefined) return framed(appendFrom(append, direction));
   }
   const wire = decodeProtobuf(peer.PeerRecord, record);
@@ -124,7 +124,7 @@ export function decodePeerRecord(record: Buffer, direction: Direction | undefine
 }
 
 /** Copies a record that is a small part of its buffer, so that its entries do not retain a whole socket chunk. */
-function withoutBallast(record: Buffer): Buffer {
+function compactBuffer(record: Buffer): Buffer {
   if (record.length * 4 >= record.buffer.byteLength * 3) return record;
   const copy = Buffer.allocUnsafeSlow(record.length);
   record.copy(copy);
@@ -168,12 +168,12 @@ function helloFrame(wire: peer.Hello): PeerFrame | Rejection {
 
 function refusedFrame(wire: peer.Refused): PeerFrame {
   const name = peer.Refused_Code.nameOf.get(wire.code);
-  const code: RefusalCode = name === undefined || name === 'UNKNOWN' ? 'PROTOCOL' : name;
+  const code: HandshakeRejectionCode = name === undefined || name === 'UNKNOWN' ? 'PROTOCOL' : name;
   // The message is logged, so truncate it and remove control characters.
-  return { kind: 'refused', refusal: { code, message: wire.message.slice(0, MAX_SHOWN).replace(/\p{Cc}/gu, ' ') } };
+  return { kind: 'refused', refusal: { code, message: wire.message.slice(0, MAX_REFUSAL_CHARS).replace(/\p{Cc}/gu, ' ') } };
 }
 
-function introductionFromWire(wire: peer.Introduction): Introduction | Rejection {
+function introductionFromWire(wire: peer.Introduction): PeerAnnouncement | Rejection {
   const { member, cluster_id: clusterId, peers_digest: peersDigest, features, api_address: apiAddress, version } = wire;
   const standing = STANDING[wire.standing];
   if (standing === undefined) return reject('invalid', 'a standing is EMPTY, PROMISED or MEMBER');

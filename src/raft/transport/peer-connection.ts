@@ -82,7 +82,7 @@ export class PeerConnection {
    */
   admitMessages(direction: Direction): boolean {
     if (this.#decoder.pendingBytes > 0) {
-      this.#breach('a record was begun before the answer to Hello');
+      this.#failProtocol('a record was begun before the answer to Hello');
       return false;
     }
     this.#direction = direction;
@@ -166,13 +166,13 @@ export class PeerConnection {
     this.#silentTicks = 0;
     const records = this.#decoder.push(chunk);
     if (isRejection(records)) {
-      this.#breach(records.message);
+      this.#failProtocol(records.message);
       return;
     }
     for (const record of records) {
       const frame = decodePeerRecord(record, this.#direction);
       if (isRejection(frame)) {
-        this.#breach(frame.message);
+        this.#failProtocol(frame.message);
         return;
       }
       this.#observer.onFrame(frame);
@@ -181,7 +181,7 @@ export class PeerConnection {
   }
 
   /** Reports a protocol violation to the peer and closes the connection. */
-  #breach(detail: string): void {
+  #failProtocol(detail: string): void {
     this.send(encodeRefusal({ code: 'PROTOCOL', message: detail }));
     this.close('protocol', detail);
   }

@@ -2,7 +2,7 @@
  * Constants and types of the peer protocol. The messages are defined in src/wire/proto/mesoctl/peer.proto, and
  * src/raft/DESIGN.md explains the limits.
  */
-import type { BootstrapMessage, Introduction } from '../core/bootstrap/protocol.js';
+import type { BootstrapMessage, PeerAnnouncement } from '../core/bootstrap/protocol.js';
 import type { MemberId } from '../core/configuration.js';
 import type { Message } from '../core/protocol.js';
 import type { TransportLimits } from './transport.js';
@@ -26,10 +26,10 @@ export const DEFAULT_TRANSPORT_LIMITS: TransportLimits = {
 };
 
 /** Why one side refuses a peer connection. */
-export type RefusalCode = 'VERSION' | 'CREDENTIAL' | 'CLUSTER' | 'SELF' | 'PROTOCOL';
+export type HandshakeRejectionCode = 'VERSION' | 'CREDENTIAL' | 'CLUSTER' | 'SELF' | 'PROTOCOL';
 
-export interface Refusal {
-  readonly code: RefusalCode;
+export interface HandshakeRejection {
+  readonly code: HandshakeRejectionCode;
   readonly message: string;
 }
 
@@ -40,14 +40,14 @@ export interface Hello {
   /** The sending process's random instance id, in hexadecimal. */
   readonly instance: string;
   /** The sender's status. Undefined if its protocol version does not include one. */
-  readonly introduction: Introduction | undefined;
+  readonly introduction: PeerAnnouncement | undefined;
 }
 
 /** A decoded record of the peer protocol. */
 export type PeerFrame =
   | { readonly kind: 'hello'; readonly hello: Hello }
-  | { readonly kind: 'refused'; readonly refusal: Refusal }
-  | { readonly kind: 'introduction'; readonly introduction: Introduction }
+  | { readonly kind: 'refused'; readonly refusal: HandshakeRejection }
+  | { readonly kind: 'introduction'; readonly introduction: PeerAnnouncement }
   | { readonly kind: 'keep-alive' }
   | { readonly kind: 'bootstrap'; readonly message: BootstrapMessage }
   | { readonly kind: 'message'; readonly message: Message };

@@ -2,7 +2,7 @@
  * Tracks each member's inbound and outbound connections. It decides which connection to send on, which ones a restart
  * has made stale, and when a member is disconnected. It performs no I/O.
  */
-import type { Introduction } from '../core/bootstrap/protocol.js';
+import type { PeerAnnouncement } from '../core/bootstrap/protocol.js';
 import type { MemberId } from '../core/configuration.js';
 
 /** The remote side of a connection that has completed its handshake. */
@@ -12,7 +12,7 @@ export interface Peer<Link> {
   readonly side: 'dialled' | 'accepted';
   /** The remote process's instance id. */
   readonly instance: string;
-  introduction: Introduction;
+  introduction: PeerAnnouncement;
 }
 
 /** Number of replaced process instances remembered per member. */
@@ -55,13 +55,13 @@ export class PeerRoster<Link> {
   }
 
   /** Returns the newest outbound connection to the member, which is used for sending. */
-  carrier(id: MemberId): Link | undefined {
+  outboundLink(id: MemberId): Link | undefined {
     return this.#peers.get(id)?.findLast(({ side }) => side === 'dialled')?.link;
   }
 
   /** Returns the members to which there is an outbound connection. */
   reachable(): ReadonlySet<MemberId> {
-    return new Set([...this.#peers.keys()].filter((id) => this.carrier(id) !== undefined));
+    return new Set([...this.#peers.keys()].filter((id) => this.outboundLink(id) !== undefined));
   }
 
   #remember(id: MemberId, instance: string): void {

@@ -12,18 +12,18 @@ import { assert, present } from '../../base/assert.js';
 import { systemClock } from '../../base/system/clock.js';
 import { createBufferedRandom } from '../../base/system/random.js';
 import { hostAndPort } from '../../net/address.js';
-import { plainIp } from '../../net/ip.js';
-import { isEncrypted, isRevoked, peerOf } from '../../net/peer.js';
-import type { BootstrapMessage, Introduction } from '../core/bootstrap/protocol.js';
+import { unmapIpv4 } from '../../net/ip.js';
+import { isEncrypted, isRevoked, verifiedPeerOf } from '../../net/peer.js';
+import type { BootstrapMessage, PeerAnnouncement } from '../core/bootstrap/protocol.js';
 import type { MemberId } from '../core/configuration.js';
 import type { Message } from '../core/protocol.js';
-import { Dialer, type Outlook } from './dialer.js';
-import { clusterRefusal, refusalOf, sameIdText } from './hello-check.js';
+import { Dialer, type RetryClass } from './dialer.js';
+import { validateSameCluster, validateHello, duplicateIdMessage } from './hello-check.js';
 import { encodeMessage } from './message-codec.js';
-import { encodeBootstrap, encodeHello, encodeIntroduction, encodeRefusal } from './peer-codec.js';
+import { encodeBootstrap, encodeHello, encodeAnnouncement, encodeRefusal } from './peer-codec.js';
 import { type CloseReason, PeerConnection, TICKS_PER_IDLE_TIMEOUT } from './peer-connection.js';
 import { PeerListener } from './peer-listener.js';
-import { DEFAULT_TRANSPORT_LIMITS, type Hello, PEER_VERSION, type PeerFrame, type Refusal } from './peer-protocol.js';
+import { DEFAULT_TRANSPORT_LIMITS, type Hello, PEER_VERSION, type PeerFrame, type HandshakeRejection } from './peer-protocol.js';
 import { type Peer, PeerRoster } from './peer-roster.js';
 import type {
   PeerStatus,
@@ -31,9 +31,9 @@ import type {
   TransportLimits,
   TransportObserver,
   TransportOptions,
-  TransportTrouble,
+  PeerTransportFailure,
 } from './transport.js';
-import { TroubleLog } from './trouble-log.js';
+import { TransportErrorLimiter } from './trouble-log.js';
 
 /** An address that this member stays connected to. */
 interface Target {
@@ -54,17 +54,17 @@ interface Link {
   /** The best known address of the peer, for log messages. */
   address: string;
   /** The local status that was last sent on this connection. */
-  told: Introduction | undefined;
+  told: PeerAnnouncement | undefined;
   /** Set once the handshake is complete. */
   peer: Peer<Link> | undefined;
   /** The retry class, set if either side refused the other. */
-  outlook: Outlook | undefined;
+  outlook: RetryClass | undefined;
 }
 
 /** A connection that lasted this long counts as healthy and resets the backoff. */
 const GOOD_CONNECTION_MS = 1_000;
 
-const TROUBLE_OF_REFUSAL: Readonly<Record<Refusal['code'], TransportTrouble['code']>> = {
+const ERROR_CODE_BY_REJECTION: Readonly<Record<HandshakeRejection['code'], PeerTransportFailure['code']>> = {
   VERSION: 'version',
   CREDENTIAL: 'credential',
   CLUSTER: 'wrong-cluster',
@@ -78,7 +78,7 @@ export class PeerTransport implements Transport {
   readonly #options: TransportOptions;
   readonly #limits: TransportLimits;
   readonly #observer: TransportObserver;
-  readonly #troubles: TroubleLog;
+  readonly #errors: TransportErrorLimiter;
   readonly #listener: PeerListener;
   readonly #random = createBufferedRandom();
   readonly #instance = randomBytes(16).toString('hex');
@@ -89,7 +89,7 @@ export class PeerTransport implements Transport {
   /** All sockets, including those that are still closing. */
   readonly #sockets = new Set<Socket>();
   readonly #stopRenewals: (() => void) | undefined;
-  #introduction: Introduction | undefined;
+  #introduction: PeerAnnouncement | undefined;
   #ticker: NodeJS.Timeout | undefined;
   #isClosed = false;
 
@@ -97,8 +97,8 @@ export class PeerTransport implements Transport {
     this.#options = options;
     this.#limits = { ...DEFAULT_TRANSPORT_LIMITS, ...options.limits };
     this.#observer = options.observer;
-    this.#troubles = new TroubleLog(systemClock, (trouble) => {
-      if (!this.#isClosed) this.#observer.onTrouble(trouble);
+    this.#errors = new TransportErrorLimiter(systemClock, (failure) => {
+      if (!this.#isClosed) this.#observer.onConnectionError(failure);
     });
     const { secure } = options;
     this.#listener = new PeerListener(
@@ -114,7 +114,7 @@ export class PeerTransport implements Transport {
     assert(this.#introduction !== undefined, 'a member says who it is before it listens');
     const { ip, port } = this.#options;
     return this.#listener.listen(ip, port, (detail) =>
-      this.#troubles.report({
+      this.#errors.report({
         address: hostAndPort(ip, port),
         code: 'unreachable',
         detail: `accepting failed: ${detail}`,
@@ -122,7 +122,7 @@ export class PeerTransport implements Transport {
     );
   }
 
-  introduce(introduction: Introduction): void {
+  introduce(introduction: PeerAnnouncement): void {
     const before = this.#introduction;
     assert(before === undefined || before.member.id === introduction.member.id, 'a member keeps its id');
     this.#introduction = introduction;
@@ -132,18 +132,18 @@ export class PeerTransport implements Transport {
   setAddresses(addresses: readonly string[]): void {
     if (this.#isClosed) return;
     const wanted = new Set(addresses);
-    for (const target of [...this.#targets.values()]) if (!wanted.has(target.address)) this.#letGo(target);
-    for (const address of wanted) if (!this.#targets.has(address)) this.#stayConnected(address);
+    for (const target of [...this.#targets.values()]) if (!wanted.has(target.address)) this.#removeTarget(target);
+    for (const address of wanted) if (!this.#targets.has(address)) this.#addTarget(address);
   }
 
   send(message: Message): void {
     assert(message.from === this.#self.member.id, 'a member speaks for itself');
-    const link = this.#roster.carrier(message.to);
+    const link = this.#roster.outboundLink(message.to);
     if (link !== undefined) this.#queue(link, encodeMessage(message));
   }
 
   sendBootstrap(to: MemberId, message: BootstrapMessage): void {
-    const link = this.#roster.carrier(to);
+    const link = this.#roster.outboundLink(to);
     if (link !== undefined) this.#queue(link, encodeBootstrap(message));
   }
 
@@ -164,14 +164,14 @@ export class PeerTransport implements Transport {
   async close(): Promise<void> {
     this.#isClosed = true;
     clearInterval(this.#ticker);
-    for (const target of [...this.#targets.values()]) this.#letGo(target);
+    for (const target of [...this.#targets.values()]) this.#removeTarget(target);
     this.#stopRenewals?.();
     for (const { connection } of [...this.#links]) connection.close('closed', 'this member is shutting down');
     const released = [...this.#sockets].map((socket) => new Promise<void>((resolve) => socket.once('close', resolve)));
     await Promise.all([this.#listener.close(), ...released]);
   }
 
-  get #self(): Introduction {
+  get #self(): PeerAnnouncement {
     return present(this.#introduction, 'a member says who it is before it talks');
   }
 
@@ -182,37 +182,37 @@ export class PeerTransport implements Transport {
     target.dropped += 1;
     const waiting = `${connection.queuedBytes} bytes wait for it`;
     const detail = `${waiting}, ${record.length} more do not fit; ${target.dropped} messages were dropped so far`;
-    this.#troubles.report({ address, code: 'queue-full', detail });
+    this.#errors.report({ address, code: 'queue-full', detail });
   }
 
-  #introduceAgain(link: Link, introduction: Introduction): void {
+  #introduceAgain(link: Link, introduction: PeerAnnouncement): void {
     const { peer, connection } = link;
     if (peer === undefined || link.told === introduction) return;
     link.told = introduction;
-    const refusal = clusterRefusal(peer.introduction, introduction);
+    const refusal = validateSameCluster(peer.introduction, introduction);
     if (refusal !== undefined) this.#refuse(link, refusal);
     // A status change must precede later messages. If it cannot be queued, reconnect: the next Hello includes it.
-    else if (!connection.send(encodeIntroduction(introduction)))
+    else if (!connection.send(encodeAnnouncement(introduction)))
       connection.destroy('silent', 'it does not read, and has to hear that this member has changed');
   }
 
   /* ---------------------------------------------------------------- connections */
 
-  #stayConnected(address: string): void {
+  #addTarget(address: string): void {
     const dialer = new Dialer({
       address,
       limits: this.#limits,
       random: this.#random,
       trust: this.#options.secure && { ...this.#options.secure, role: 'master' },
       onSocket: (socket) => this.#onDialled(target, socket),
-      onFailed: (detail) => this.#troubles.report({ address, code: 'unreachable', detail }),
+      onFailed: (detail) => this.#errors.report({ address, code: 'unreachable', detail }),
     });
     const target: Target = { address, dialer, link: undefined, dropped: 0 };
     this.#targets.set(address, target);
     dialer.start();
   }
 
-  #letGo(target: Target): void {
+  #removeTarget(target: Target): void {
     this.#targets.delete(target.address);
     target.dialer.stop();
     target.link?.connection.close('closed', 'this member does not need it any more');
@@ -230,23 +230,23 @@ export class PeerTransport implements Transport {
       socket.destroy();
       return;
     }
-    const link = this.#open(socket, undefined, plainIp(socket.remoteAddress));
-    if (isEncrypted(socket) && peerOf(socket)?.role !== 'master')
+    const link = this.#open(socket, undefined, unmapIpv4(socket.remoteAddress));
+    if (isEncrypted(socket) && verifiedPeerOf(socket)?.role !== 'master')
       this.#refuse(link, { code: 'CREDENTIAL', message: NO_MASTER });
-    else this.#boundAccepted(link.address);
+    else this.#enforceInboundLimits(link.address);
   }
 
   /**
    * Enforces the inbound connection limits by closing the oldest connection without a handshake. There always is one,
    * because the newest has none yet.
    */
-  #boundAccepted(address: string): void {
+  #enforceInboundLimits(address: string): void {
     const accepted = [...this.#links].filter(({ target }) => target === undefined);
-    const strangers = accepted.filter(({ peer }) => peer === undefined);
-    if (accepted.length <= this.#limits.maxAccepted && strangers.length <= this.#limits.maxStrangers) return;
-    strangers[0]?.connection.destroy('closed', 'too many connections');
-    const detail = `${accepted.length} connections are open, ${strangers.length} have not said who they are: one is cut`;
-    this.#troubles.report({ address, code: 'protocol', detail });
+    const unidentified = accepted.filter(({ peer }) => peer === undefined);
+    if (accepted.length <= this.#limits.maxAccepted && unidentified.length <= this.#limits.maxStrangers) return;
+    unidentified[0]?.connection.destroy('closed', 'too many connections');
+    const detail = `${accepted.length} connections are open, ${unidentified.length} have not said who they are: one is cut`;
+    this.#errors.report({ address, code: 'protocol', detail });
   }
 
   #open(socket: Socket, target: Target | undefined, address: string): Link {
@@ -296,12 +296,12 @@ export class PeerTransport implements Transport {
    * Reports abnormal closes. A peer closing a working connection is covered by `onDisconnected` or the next attempt.
    */
   #reportClosed({ peer, target, address }: Link, reason: CloseReason, detail: string): void {
-    const isStranger = peer === undefined && target === undefined;
-    if (reason === 'protocol' || (reason === 'silent' && isStranger))
-      this.#troubles.report({ address, code: 'protocol', detail });
-    else if (reason === 'silent') this.#troubles.report({ address, code: 'unreachable', detail });
-    else if (reason === 'peer-closed' && peer === undefined && !isStranger)
-      this.#troubles.report({ address, code: 'unreachable', detail: `${detail} before it said who it is` });
+    const isUnidentified = peer === undefined && target === undefined;
+    if (reason === 'protocol' || (reason === 'silent' && isUnidentified))
+      this.#errors.report({ address, code: 'protocol', detail });
+    else if (reason === 'silent') this.#errors.report({ address, code: 'unreachable', detail });
+    else if (reason === 'peer-closed' && peer === undefined && !isUnidentified)
+      this.#errors.report({ address, code: 'unreachable', detail: `${detail} before it said who it is` });
   }
 
   #dialAgain({ peer, openedMs, outlook }: Link, target: Target): void {
@@ -326,25 +326,25 @@ export class PeerTransport implements Transport {
   #onHello(link: Link, hello: Hello): void {
     const self = { introduction: this.#self, instance: this.#instance, credential: this.#options.credential };
     const { introduction, instance } = hello;
-    const refusal = refusalOf(hello, self);
+    const refusal = validateHello(hello, self);
     if (refusal !== undefined) this.#refuseHello(link, refusal, introduction);
     else if (introduction !== undefined && this.#roster.isReplaced(introduction.member.id, instance))
-      this.#refuse(link, { code: 'PROTOCOL', message: sameIdText(introduction) });
-    else if (introduction !== undefined) this.#welcome(link, introduction, instance);
+      this.#refuse(link, { code: 'PROTOCOL', message: duplicateIdMessage(introduction) });
+    else if (introduction !== undefined) this.#completeHandshake(link, introduction, instance);
   }
 
-  #refuseHello(link: Link, refusal: Refusal, introduction: Introduction | undefined): void {
-    const isTwin = refusal.code === 'PROTOCOL' && introduction?.member.id === this.#self.member.id;
+  #refuseHello(link: Link, refusal: HandshakeRejection, introduction: PeerAnnouncement | undefined): void {
+    const isDuplicateId = refusal.code === 'PROTOCOL' && introduction?.member.id === this.#self.member.id;
     // Reply with Hello, so that the dialling process detects the duplicate id and exits.
-    if (isTwin && link.target === undefined) link.connection.send(this.#hello());
+    if (isDuplicateId && link.target === undefined) link.connection.send(this.#hello());
     this.#refuse(link, refusal);
-    if (isTwin && link.target !== undefined)
-      this.#troubles.report({ address: link.address, code: 'twin', detail: refusal.message });
+    if (isDuplicateId && link.target !== undefined)
+      this.#errors.report({ address: link.address, code: 'twin', detail: refusal.message });
     if (refusal.code === 'CLUSTER' && introduction !== undefined && !this.#isClosed)
-      this.#observer.onForeigner(introduction);
+      this.#observer.onOtherCluster(introduction);
   }
 
-  #welcome(link: Link, introduction: Introduction, instance: string): void {
+  #completeHandshake(link: Link, introduction: PeerAnnouncement, instance: string): void {
     clearTimeout(link.helloTimer);
     const { connection, target } = link;
     const { id, address } = introduction.member;
@@ -360,11 +360,11 @@ export class PeerTransport implements Transport {
     for (const stale of this.#roster.add(link.peer))
       stale.link.connection.destroy('closed', 'the member came back as another process');
     this.#observer.onIntroduction(introduction);
-    if (target === undefined) this.#targets.get(address)?.dialer.hurry();
+    if (target === undefined) this.#targets.get(address)?.dialer.retryNow();
   }
 
-  #onIntroduction(link: Link, peer: Peer<Link>, introduction: Introduction): void {
-    const refusal = clusterRefusal(introduction, this.#self);
+  #onIntroduction(link: Link, peer: Peer<Link>, introduction: PeerAnnouncement): void {
+    const refusal = validateSameCluster(introduction, this.#self);
     if (introduction.member.id !== peer.introduction.member.id)
       this.#refuse(link, { code: 'PROTOCOL', message: 'a member changed its id' });
     else if (refusal !== undefined) this.#refuse(link, refusal);
@@ -385,18 +385,18 @@ export class PeerTransport implements Transport {
   }
 
   /** Sends the reason to the peer and closes the connection. */
-  #refuse(link: Link, refusal: Refusal): void {
+  #refuse(link: Link, refusal: HandshakeRejection): void {
     link.outlook = refusal.code === 'SELF' ? 'self' : 'hopeless';
     link.connection.send(encodeRefusal(refusal));
     link.connection.close('closed', refusal.message);
     // For a self-connection only the dialling side reports, because it knows the address.
     if (refusal.code === 'SELF' && link.target === undefined) return;
-    this.#troubles.report({ address: link.address, code: TROUBLE_OF_REFUSAL[refusal.code], detail: refusal.message });
+    this.#errors.report({ address: link.address, code: ERROR_CODE_BY_REJECTION[refusal.code], detail: refusal.message });
   }
 
-  #onRefused(link: Link, { code, message }: Refusal): void {
+  #onRefused(link: Link, { code, message }: HandshakeRejection): void {
     link.outlook = code === 'SELF' ? 'self' : 'hopeless';
     link.connection.close('closed', message);
-    this.#troubles.report({ address: link.address, code: TROUBLE_OF_REFUSAL[code], detail: `refused: ${message}` });
+    this.#errors.report({ address: link.address, code: ERROR_CODE_BY_REJECTION[code], detail: `refused: ${message}` });
   }
 }

@@ -8,28 +8,28 @@
  * at all. Those that overflow a peer's queue are dropped, and Raft retries them.
  */
 import type { KeyRing } from '../../net/key-ring.js';
-import type { BootstrapMessage, Introduction } from '../core/bootstrap/protocol.js';
+import type { BootstrapMessage, PeerAnnouncement } from '../core/bootstrap/protocol.js';
 import type { MemberId } from '../core/configuration.js';
 import type { Message } from '../core/protocol.js';
 
 export interface TransportObserver {
   /** Called with a peer's status, for each new inbound or outbound connection and on each change. */
-  onIntroduction(introduction: Introduction): void;
+  onIntroduction(introduction: PeerAnnouncement): void;
   /**
    * Called with a Raft message. Its entries are views of one compact buffer, which may be retained but must not be
    * transferred.
    */
   onMessage(message: Message): void;
-  onBootstrapMessage(from: Introduction, message: BootstrapMessage): void;
+  onBootstrapMessage(from: PeerAnnouncement, message: BootstrapMessage): void;
   /** The last connection of either direction with that member closed. */
   onDisconnected(id: MemberId): void;
   /** Called when a member of another cluster is refused during the handshake. */
-  onForeigner(introduction: Introduction): void;
+  onOtherCluster(introduction: PeerAnnouncement): void;
   /** Reports a failed or refused connection for logging, at most once every 30 s per address and code. */
-  onTrouble(trouble: TransportTrouble): void;
+  onConnectionError(failure: PeerTransportFailure): void;
 }
 
-export interface TransportTrouble {
+export interface PeerTransportFailure {
   readonly address: string;
   readonly code:
     | 'unreachable'
@@ -86,7 +86,7 @@ export interface Transport {
   /** Rejects with PORT_IN_USE or ADDRESS_NOT_ALLOWED, each with a suggestion. */
   listen(): Promise<{ readonly ip: string; readonly port: number }>;
   /** Sets this member's status and sends it to all connected peers. Must be called before `listen`. */
-  introduce(introduction: Introduction): void;
+  introduce(introduction: PeerAnnouncement): void;
   /**
    * Sets the HOST:PORT addresses to stay connected to. Other outbound connections are flushed and closed. Call
    * `introduce` first.

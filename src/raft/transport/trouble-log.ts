@@ -1,29 +1,29 @@
 /** Rate-limits transport error reports to one every 30 s per address and code, with a limit on remembered keys. */
 import type { Clock } from '../../base/clock.js';
-import type { TransportTrouble } from './transport.js';
+import type { PeerTransportFailure } from './transport.js';
 
 const REPEAT_MS = 30_000;
 const MAX_REMEMBERED = 256;
 
-export class TroubleLog {
+export class TransportErrorLimiter {
   readonly #clock: Clock;
-  readonly #tell: (trouble: TransportTrouble) => void;
+  readonly #emit: (failure: PeerTransportFailure) => void;
   /** Time of the last report by key, oldest first. */
-  readonly #told = new Map<string, number>();
+  readonly #reported = new Map<string, number>();
 
-  constructor(clock: Clock, tell: (trouble: TransportTrouble) => void) {
+  constructor(clock: Clock, emit: (failure: PeerTransportFailure) => void) {
     this.#clock = clock;
-    this.#tell = tell;
+    this.#emit = emit;
   }
 
-  report(trouble: TransportTrouble): void {
-    const key = `${trouble.code} ${trouble.address}`;
+  report(failure: PeerTransportFailure): void {
+    const key = `${failure.code} ${failure.address}`;
     const nowMs = this.#clock.now().monotonicMs;
-    const toldMs = this.#told.get(key);
-    if (toldMs !== undefined && nowMs - toldMs < REPEAT_MS) return;
-    this.#told.delete(key);
-    this.#told.set(key, nowMs);
-    if (this.#told.size > MAX_REMEMBERED) this.#told.delete(this.#told.keys().next().value as string);
-    this.#tell(trouble);
+    const reportedMs = this.#reported.get(key);
+    if (reportedMs !== undefined && nowMs - reportedMs < REPEAT_MS) return;
+    this.#reported.delete(key);
+    this.#reported.set(key, nowMs);
+    if (this.#reported.size > MAX_REMEMBERED) this.#reported.delete(this.#reported.keys().next().value as string);
+    this.#emit(failure);
   }
 }

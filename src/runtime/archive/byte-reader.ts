@@ -59,9 +59,9 @@ export class ByteReader {
     }
   }
 
-  /** Discards the rest of the stream, up to about `most` bytes. A decompressor verifies integrity only at the end. */
-  async finish(most: number): Promise<void> {
-    for (let read = 0; read < most && (await this.#more()); ) read += this.#cut(this.#chunk.length).length;
+  /** Discards the rest of the stream, up to about `maxBytes` bytes. A decompressor verifies integrity only at the end. */
+  async finish(maxBytes: number): Promise<void> {
+    for (let read = 0; read < maxBytes && (await this.#more()); ) read += this.#cut(this.#chunk.length).length;
   }
 
   /** Closes the source stream. */

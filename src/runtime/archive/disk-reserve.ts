@@ -6,19 +6,19 @@ import { ArchiveFailure } from './archive-failure.js';
  * How often free space is checked, and how much must remain. The reserve exceeds what the agent requires to accept new
  * tasks.
  */
-const BYTES_BETWEEN_LOOKS = 1 << 20;
-const FILES_BETWEEN_LOOKS = 64;
-const LEAST_BYTES = { usual: 32 << 20, small: 2 << 20 };
-const LEAST_INODES = { usual: 2_000, small: 256 };
+const BYTES_BETWEEN_CHECKS = 1 << 20;
+const FILES_BETWEEN_CHECKS = 64;
+const MIN_FREE_BYTES = { usual: 32 << 20, small: 2 << 20 };
+const MIN_FREE_INODES = { usual: 2_000, small: 256 };
 const BLOCK_BYTES = 4096;
-const LEAST_PART = 0.02;
+const MIN_FREE_FRACTION = 0.02;
 
-export class NoRoom extends ArchiveFailure {}
+export class DiskFullError extends ArchiveFailure {}
 
 /** Whether the error, or one of its causes, means that the disk is full. */
-export function isForWantOfRoom(error: unknown): boolean {
+export function isOutOfDiskSpace(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
-  return error instanceof NoRoom || (error as NodeJS.ErrnoException).code === 'ENOSPC' || isForWantOfRoom(error.cause);
+  return error instanceof DiskFullError || (error as NodeJS.ErrnoException).code === 'ENOSPC' || isOutOfDiskSpace(error.cause);
 }
 
 export class DiskReserve {
@@ -29,21 +29,21 @@ export class DiskReserve {
   constructor(private readonly path: string) {}
 
   /**
-   * Accounts for bytes and files that are about to be written. Throws `NoRoom` once free space is below the reserve.
+   * Accounts for bytes and files that are about to be written. Throws `DiskFullError` once free space is below the reserve.
    */
   spend(bytes: number, files: number): void {
     // Each tiny segment of a sparse file can take a whole block.
     this.#bytes += Math.max(bytes, BLOCK_BYTES);
     this.#files += files;
-    if (this.#bytes < BYTES_BETWEEN_LOOKS && this.#files < FILES_BETWEEN_LOOKS) return;
+    if (this.#bytes < BYTES_BETWEEN_CHECKS && this.#files < FILES_BETWEEN_CHECKS) return;
     this.#bytes = 0;
     this.#files = 0;
     const { bavail, blocks, bsize, ffree, files: inodes } = statfsSync(this.path);
-    if (isScarce(bavail * bsize, blocks * bsize, LEAST_BYTES)) throw new NoRoom('the disk is full');
-    if (inodes > 0 && isScarce(ffree, inodes, LEAST_INODES)) throw new NoRoom('the disk has no inodes left');
+    if (isScarce(bavail * bsize, blocks * bsize, MIN_FREE_BYTES)) throw new DiskFullError('the disk is full');
+    if (inodes > 0 && isScarce(ffree, inodes, MIN_FREE_INODES)) throw new DiskFullError('the disk has no inodes left');
   }
 }
 
-function isScarce(free: number, total: number, least: typeof LEAST_BYTES): boolean {
-  return free < Math.min(least.usual, Math.max(least.small, total * LEAST_PART));
+function isScarce(free: number, total: number, least: typeof MIN_FREE_BYTES): boolean {
+  return free < Math.min(least.usual, Math.max(least.small, total * MIN_FREE_FRACTION));
 }

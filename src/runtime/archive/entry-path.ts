@@ -6,19 +6,19 @@ export const MAX_DEPTH = 256;
 const MAX_SHOWN_CHARS = 100;
 
 /**
- * Splits an entry's path into components relative to the target directory, which `place` names in errors. As in tar,
+ * Splits an entry's path into components relative to the target directory, which `rootLabel` names in errors. As in tar,
  * leading and repeated slashes and `.` are ignored; the target itself has no components. Throws ArchiveFailure if the
  * path escapes it.
  */
-export function componentsIn(place: string, path: string): readonly string[] {
+export function splitEntryPath(rootLabel: string, path: string): readonly string[] {
   const components = namesInPath(path).filter((part) => part !== '' && part !== '.');
-  if (components.includes('..')) throw new ArchiveFailure(`${shortName(path)} leads out of the ${place}`);
-  if (path.includes('\0')) throw noFileName(path);
+  if (components.includes('..')) throw new ArchiveFailure(`${shortName(path)} leads out of the ${rootLabel}`);
+  if (path.includes('\0')) throw invalidFileName(path);
   if (components.length > MAX_DEPTH) throw new ArchiveFailure(`${shortName(path)} has more than ${MAX_DEPTH} parts`);
   return components;
 }
 
-export function noFileName(path: string): ArchiveFailure {
+export function invalidFileName(path: string): ArchiveFailure {
   return new ArchiveFailure(`${shortName(path)} is no name of a file`);
 }
 

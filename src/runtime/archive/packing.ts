@@ -6,16 +6,16 @@ import { pipeline } from 'node:stream';
 import { pipeline as feed } from 'node:stream/promises';
 import * as zlib from 'node:zlib';
 import { startProcess } from '../process/start-process.js';
-import { reasonOf } from '../reason-of.js';
+import { describeSystemError } from '../reason-of.js';
 import { ArchiveFailure } from './archive-failure.js';
 import type { Bytes } from './byte-reader.js';
 import { splitZstdFrames } from './zstd-frames.js';
 
-export type Packing = 'gzip' | 'bzip2' | 'xz' | 'zstd';
+export type Compression = 'gzip' | 'bzip2' | 'xz' | 'zstd';
 
 /** Number of leading bytes needed to detect the compression format. */
 export const HEAD_BYTES = 10;
-const MAGIC: readonly (readonly [hex: RegExp, packing: Packing])[] = [
+const MAGIC: readonly (readonly [hex: RegExp, packing: Compression])[] = [
   [/^1f8b/, 'gzip'],
   // "BZh" alone could be the first file name of a tar archive, so the magic number of the first block is included.
   [/^425a683[1-9](314159265359|177245385090)/, 'bzip2'],
@@ -31,7 +31,7 @@ const XZ_DEFAULTS = '--memlimit-decompress=256MiB';
 export class MissingProgram extends ArchiveFailure {}
 
 /** Returns the compression format, or undefined for uncompressed data. */
-export function packingOf(head: Buffer): Packing | undefined {
+export function detectCompression(head: Buffer): Compression | undefined {
   const hex = head.toString('hex', 0, HEAD_BYTES);
   return MAGIC.find(([magic]) => magic.test(hex))?.[1];
 }
@@ -40,13 +40,13 @@ export function packingOf(head: Buffer): Packing | undefined {
  * Decompresses `source`. Throws MissingProgram before the first byte, ArchiveFailure for invalid data, and any error of
  * `source`.
  */
-export function unpacked(source: Bytes, packing: Packing | undefined): Bytes {
-  if (packing === undefined) return source;
+export function decompress(source: Bytes, compression: Compression | undefined): Bytes {
+  if (compression === undefined) return source;
   const unpacker =
-    packing === 'gzip' ? zlib.createGunzip({ chunkSize: CHUNK_BYTES }) : packing === 'zstd' ? createZstd() : undefined;
-  if (unpacker === undefined) return unpackedBy(packing, source);
+    compression === 'gzip' ? zlib.createGunzip({ chunkSize: CHUNK_BYTES }) : compression === 'zstd' ? createZstd() : undefined;
+  if (unpacker === undefined) return decompressWith(compression, source);
   // Pipeline errors surface through the returned stream.
-  return pipeline(packing === 'zstd' ? splitZstdFrames(source) : source, unpacker, () => undefined);
+  return pipeline(compression === 'zstd' ? splitZstdFrames(source) : source, unpacker, () => undefined);
 }
 
 /** Returns a zstd decompressor, or undefined before Node 22.15. */
@@ -57,13 +57,13 @@ function createZstd(): zlib.Gunzip | undefined {
   return createZstdDecompress?.({ chunkSize: CHUNK_BYTES });
 }
 
-async function* unpackedBy(program: string, source: Bytes): AsyncGenerator<Buffer> {
+async function* decompressWith(program: string, source: Bytes): AsyncGenerator<Buffer> {
   const environment = { PATH: process.env.PATH ?? '/usr/bin:/bin', XZ_DEFAULTS };
   const child = startProcess(program, ['-dc'], { stdio: ['pipe', 'pipe', 'ignore'], environment });
   const ended = new Promise<ArchiveFailure | undefined>((resolve) => {
     child.once('error', (error: NodeJS.ErrnoException) => {
       const Failure = error.code === 'ENOENT' ? MissingProgram : ArchiveFailure;
-      resolve(new Failure(`this machine cannot run ${program}: ${reasonOf(error)}`));
+      resolve(new Failure(`this machine cannot run ${program}: ${describeSystemError(error)}`));
     });
     child.once('close', (status) =>
       resolve(status === 0 ? undefined : new ArchiveFailure(`${program} cannot unpack it`)),

@@ -165,7 +165,7 @@ function ownerAt(block: Buffer, start: number): number {
 
 export function countAt(block: Buffer, start: number, length: number): number {
   const value = numberAt(block, start, length);
-  if (value < 0) throw senseless();
+  if (value < 0) throw invalidNumber();
   return value;
 }
 
@@ -176,11 +176,11 @@ function numberAt(block: Buffer, start: number, length: number): number {
     first === 0x80 || first === 0xff
       ? Number(BigInt.asIntN(8 * (length - 1), BigInt(`0x${block.toString('hex', start + 1, start + length)}`)))
       : octalAt(block, start, length);
-  if (!Number.isSafeInteger(value)) throw senseless();
+  if (!Number.isSafeInteger(value)) throw invalidNumber();
   return value;
 }
 
-function senseless(): ArchiveFailure {
+function invalidNumber(): ArchiveFailure {
   return new ArchiveFailure('a number in it makes no sense');
 }
 

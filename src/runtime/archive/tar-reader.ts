@@ -32,7 +32,7 @@ export interface TarEntry extends TarHeader {
 
 export class TarReader {
   readonly #reader: ByteReader;
-  #ofAll: TarAttributes = new Map();
+  #globalAttributes: TarAttributes = new Map();
   /** Unread data and block padding of the current entry. */
   #unread = { bytes: 0, padding: 0 };
   /** Alternating offsets and lengths of the current entry's data. */
@@ -65,7 +65,7 @@ export class TarReader {
           for (const [name, value] of await this.#records(header, this.withExtended)) attributes.set(name, value);
           break;
         case 'g':
-          this.#ofAll = new Map([...this.#ofAll, ...(await this.#records(header, false))]);
+          this.#globalAttributes = new Map([...this.#globalAttributes, ...(await this.#records(header, false))]);
           break;
         case 'L':
           attributes.set('path', untilNul(await this.#extension(header)));
@@ -84,7 +84,7 @@ export class TarReader {
           return this.#open(
             header,
             block,
-            this.#ofAll.size === 0 ? attributes : new Map([...this.#ofAll, ...attributes]),
+            this.#globalAttributes.size === 0 ? attributes : new Map([...this.#globalAttributes, ...attributes]),
           );
       }
     }

@@ -14,7 +14,7 @@ import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Endpoint } from '../../net/address.js';
-import { processesInTurns } from '../process-tree.js';
+import { pidBatches } from '../process-tree.js';
 import { findSocket, type TcpTables } from './tcp-table.js';
 
 export interface Connection {
@@ -29,7 +29,7 @@ export interface CallingContainer {
   readonly pid: number;
 }
 
-interface Question {
+interface PendingLookup {
   readonly connection: Connection;
   readonly isOpen: () => boolean;
   readonly answer: (containerId: string | undefined) => void;
@@ -43,8 +43,8 @@ export interface ContainerCallersOptions {
 }
 
 /** Lookups are retried because a TCP table can omit entries that change while it is read. */
-const USUAL_LOOKS = 2;
-const MAX_LOOKS = 40;
+const DEFAULT_ATTEMPTS = 2;
+const MAX_ATTEMPTS = 40;
 const PAUSE_MS = 50;
 const MAX_RECENT = 256;
 
@@ -52,8 +52,8 @@ export class ContainerCallers {
   readonly #options: ContainerCallersOptions;
   /** Processes that called before. */
   readonly #recent = new Set<number>();
-  #waiting: Question[] = [];
-  #isLooking = false;
+  #waiting: PendingLookup[] = [];
+  #isScanning = false;
 
   constructor(options: ContainerCallersOptions) {
     this.#options = options;
@@ -66,32 +66,32 @@ export class ContainerCallers {
   find(connection: Connection, isOpen: () => boolean): Promise<string | undefined> {
     return new Promise((answer) => {
       this.#waiting.push({ connection, isOpen, answer, looks: 0 });
-      if (!this.#isLooking) void this.#look();
+      if (!this.#isScanning) void this.#scan();
     });
   }
 
   /** Resolves all pending lookups with one scan per attempt. */
-  async #look(): Promise<void> {
-    this.#isLooking = true;
+  async #scan(): Promise<void> {
+    this.#isScanning = true;
     while (this.#waiting.length > 0) {
       const { mayBegin, running } = this.#options;
-      const mostLooks = mayBegin() ? MAX_LOOKS : USUAL_LOOKS;
-      const questions = this.#waiting.splice(0);
+      const maxAttempts = mayBegin() ? MAX_ATTEMPTS : DEFAULT_ATTEMPTS;
+      const lookups = this.#waiting.splice(0);
       const found = await findCallers(
-        questions.map(({ connection }) => connection),
+        lookups.map(({ connection }) => connection),
         running(),
         this.#recent,
       ).catch(() => new Map<Connection, string>());
-      for (const question of questions) {
-        const containerId = found.get(question.connection);
-        question.looks += 1;
-        if (!question.isOpen()) question.answer(undefined);
-        else if (containerId !== undefined || question.looks >= mostLooks) question.answer(containerId);
-        else this.#waiting.push(question);
+      for (const lookup of lookups) {
+        const containerId = found.get(lookup.connection);
+        lookup.looks += 1;
+        if (!lookup.isOpen()) lookup.answer(undefined);
+        else if (containerId !== undefined || lookup.looks >= maxAttempts) lookup.answer(containerId);
+        else this.#waiting.push(lookup);
       }
       if (this.#waiting.length > 0) await delay(PAUSE_MS);
     }
-    this.#isLooking = false;
+    this.#isScanning = false;
   }
 }
 
@@ -120,7 +120,7 @@ async function findCallers(
         if (socket !== undefined) sockets.set(socket, connection);
       }
     }
-  return sockets.size === 0 ? new Map() : findHolders(sockets, containers, recent);
+  return sockets.size === 0 ? new Map() : findSocketOwners(sockets, containers, recent);
 }
 
 async function readTables(pid: number | 'self'): Promise<TcpTables> {
@@ -147,23 +147,23 @@ function onePerNetwork(containers: readonly CallingContainer[]): Iterable<number
  * Finds the container that owns each socket. `recent` lists previous callers, newest last; they are checked first
  * because they open most connections.
  */
-async function findHolders(
+async function findSocketOwners(
   sockets: ReadonlyMap<string, Connection>,
   containers: readonly CallingContainer[],
   recent: Set<number>,
 ): Promise<ReadonlyMap<Connection, string>> {
   const places = new Map<string, string>();
   const spaces = new Set<string | undefined>();
-  const own = placeOf('self');
+  const own = containerKeyOf('self');
   for (const { id, pid } of containers) {
-    const place = placeOf(pid);
+    const place = containerKeyOf(pid);
     if (place === undefined || place === own) continue;
     places.set(place, id);
     spaces.add(linkOf(pid, 'ns/pid'));
   }
   const found = new Map<Connection, string>();
   const look = (pid: number) => {
-    const containerId = spaces.has(linkOf(pid, 'ns/pid')) ? places.get(placeOf(pid) ?? '') : undefined;
+    const containerId = spaces.has(linkOf(pid, 'ns/pid')) ? places.get(containerKeyOf(pid) ?? '') : undefined;
     if (containerId === undefined) {
       recent.delete(pid);
       return;
@@ -176,7 +176,7 @@ async function findHolders(
     if (found.size === sockets.size) return found;
     look(pid);
   }
-  for await (const pids of processesInTurns()) {
+  for await (const pids of pidBatches()) {
     if (found.size === sockets.size) return found;
     pids.forEach(look);
   }
@@ -191,7 +191,7 @@ function remember(recent: Set<number>, pid: number): void {
 }
 
 /** Returns a key that only the processes of one container share: their pid namespace and cgroup. */
-function placeOf(pid: number | 'self'): string | undefined {
+function containerKeyOf(pid: number | 'self'): string | undefined {
   const space = linkOf(pid, 'ns/pid');
   try {
     return space && `${space}\n${readFileSync(`/proc/${pid}/cgroup`, 'latin1')}`;

@@ -12,7 +12,7 @@ export interface TcpTables {
 }
 
 /** The local (`near`) and remote (`far`) endpoints of a socket. */
-export interface Ends {
+export interface SocketEndpoints {
   readonly near: Endpoint;
   readonly far: Endpoint;
 }
@@ -21,10 +21,10 @@ const INODE_COLUMN = 8;
 const MAPPED = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff] as const;
 
 /** The inode by which /proc/PID/fd names the socket; undefined: no process has it open. */
-export function findSocket({ tcp, tcp6 }: TcpTables, { far, near }: Ends): string | undefined {
-  const isFour = !near.ip.includes(':') && !far.ip.includes(':');
-  const plain = isFour ? inodeOf(tcp, `${endOf(near, [])} ${endOf(far, [])} `) : undefined;
-  return plain ?? inodeOf(tcp6, `${endOf(near, MAPPED)} ${endOf(far, MAPPED)} `);
+export function findSocket({ tcp, tcp6 }: TcpTables, { far, near }: SocketEndpoints): string | undefined {
+  const isIpv4 = !near.ip.includes(':') && !far.ip.includes(':');
+  const plain = isIpv4 ? inodeOf(tcp, `${formatTableEndpoint(near, [])} ${formatTableEndpoint(far, [])} `) : undefined;
+  return plain ?? inodeOf(tcp6, `${formatTableEndpoint(near, MAPPED)} ${formatTableEndpoint(far, MAPPED)} `);
 }
 
 function inodeOf(table: Buffer, ends: string): string | undefined {
@@ -40,8 +40,8 @@ function inodeOf(table: Buffer, ends: string): string | undefined {
 }
 
 /** Formats an endpoint as in the TCP table. `prefix` is prepended to an IPv4 address. */
-function endOf({ ip, port }: Endpoint, prefix: readonly number[]): string {
-  const bytes = ip.includes(':') ? bytesOfSix(ip) : [...prefix, ...ip.split('.').map(Number)];
+function formatTableEndpoint({ ip, port }: Endpoint, prefix: readonly number[]): string {
+  const bytes = ip.includes(':') ? parseIpv6Bytes(ip) : [...prefix, ...ip.split('.').map(Number)];
   return `${inWords(bytes)}:${hex(port, 4)}`;
 }
 
@@ -56,7 +56,7 @@ function inWords(bytes: readonly number[]): string {
 }
 
 /** Parses an IPv6 address in Node's format: hexadecimal groups and an optional zone. */
-function bytesOfSix(ip: string): readonly number[] {
+function parseIpv6Bytes(ip: string): readonly number[] {
   const [head = [], tail] = (ip.split('%')[0] ?? '').split('::').map(groupsOf);
   if (tail === undefined) return bytesOfGroups(head);
   const zeros = new Array<number>(Math.max(0, 8 - head.length - tail.length)).fill(0);

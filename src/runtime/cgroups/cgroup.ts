@@ -108,7 +108,7 @@ export class Cgroup {
   }
 
   /** Whether the cgroup exists. Synchronous, because one system call is cheaper than using the thread pool. */
-  isThere(): boolean {
+  exists(): boolean {
     return existsSync(this.path);
   }
 

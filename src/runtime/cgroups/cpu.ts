@@ -8,7 +8,7 @@ import { parseFlatKeyed } from './flat-keyed.js';
 
 const WEIGHT_PER_CPU = 100;
 /** Weight of one revocable CPU. */
-const WEIGHT_PER_LENT_CPU = 1;
+const WEIGHT_PER_REVOCABLE_CPU = 1;
 const MAX_WEIGHT = 10_000;
 const PERIOD_US = 100_000;
 const MIN_QUOTA_US = 1000;
@@ -16,7 +16,7 @@ const USEC_PER_SEC = 1_000_000;
 
 /** cpu.weight of a request of `cpus` cores. Above 100 cores the kernel's ceiling holds. */
 export function cpuWeight(cpus: number, isLent = false): number {
-  const perCpu = isLent ? WEIGHT_PER_LENT_CPU : WEIGHT_PER_CPU;
+  const perCpu = isLent ? WEIGHT_PER_REVOCABLE_CPU : WEIGHT_PER_CPU;
   return Math.min(MAX_WEIGHT, Math.max(1, Math.floor(perCpu * cpus)));
 }
 

@@ -8,7 +8,7 @@ import { dirname, join, relative } from 'node:path';
 /** The controllers that our isolators use. */
 export type Controller = 'cpu' | 'cpuset' | 'hugetlb' | 'io' | 'memory' | 'pids';
 /** The default controllers. A cgroup that enables them has no processes, so it can enable any other controller too. */
-const USUAL_CONTROLLERS: readonly Controller[] = ['cpu', 'memory', 'pids'];
+const DEFAULT_CONTROLLERS: readonly Controller[] = ['cpu', 'memory', 'pids'];
 
 export interface CgroupHierarchy {
   /** Mount point of cgroup v2. */
@@ -51,7 +51,7 @@ export function parseCgroupMounts(mountinfo: string): readonly string[] {
 }
 
 /** Returns this process's cgroup directory below a mount, or the mount point if the cgroup is not visible there. */
-export function ownDir({ options, path, root, version }: CgroupMount, ownCgroups: string): string {
+export function ownCgroupDir({ options, path, root, version }: CgroupMount, ownCgroups: string): string {
   const lines = ownCgroups.split('\n').map((line) => /^\d+:([^:]*):(.*)$/.exec(line));
   const own = lines.find((match) => {
     const controllers = match?.[1]?.split(',') ?? [];
@@ -68,7 +68,7 @@ export function ownDir({ options, path, root, version }: CgroupMount, ownCgroups
  */
 export function v1MountsAboveOwn(mountinfo: string, ownCgroups: string): readonly string[] {
   return parseMountinfo(mountinfo)
-    .filter((mount) => mount.version === 1 && ownDir(mount, ownCgroups) !== mount.path)
+    .filter((mount) => mount.version === 1 && ownCgroupDir(mount, ownCgroups) !== mount.path)
     .map(({ path }) => path);
 }
 
@@ -98,12 +98,12 @@ export async function findCgroupHierarchy(mountOverride?: string | null): Promis
  * The first cgroup from the mount down to `path` below which controllers are off and cannot be turned on, because it holds
  * processes itself. Only the real root may (it has no cgroup.type). Source: cgroup-v2.rst, "No Internal Process Constraint".
  */
-export async function findCrowded({ mount, controllers }: CgroupHierarchy, path: string): Promise<string | undefined> {
+export async function findAncestorWithProcesses({ mount, controllers }: CgroupHierarchy, path: string): Promise<string | undefined> {
   if (controllers.length === 0) return undefined;
   const read = (at: string, file: string) => readFile(join(at, file), 'utf8').catch(() => '');
   for (const at of ancestors(mount, path)) {
     const enabled = parseControllers(await read(at, 'cgroup.subtree_control'));
-    if (USUAL_CONTROLLERS.every((name) => enabled.includes(name) || !controllers.includes(name))) continue;
+    if (DEFAULT_CONTROLLERS.every((name) => enabled.includes(name) || !controllers.includes(name))) continue;
     if ((await read(at, 'cgroup.type')) !== '' && (await read(at, 'cgroup.procs')) !== '') return at;
   }
   return undefined;

@@ -4,25 +4,25 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Cgroup } from './cgroup.js';
-import { encodeMemoryBytes, memoryInUse, memoryRefusal, parseMemoryBytes } from './memory.js';
+import { encodeMemoryBytes, memoryInUse, memoryInUseError, parseMemoryBytes } from './memory.js';
 
 /** Reclaim is retried because dirty pages must be written back first. */
 const TRIES = 20;
 const PAUSE_MS = 100;
 
 /**
- * Lowers memory.max unless it is already lower. Throws REFUSED if more than `maxBytes` is in use. `isTrial` requests a
+ * Lowers memory.max unless it is already lower. Throws REFUSED if more than `maxBytes` is in use. `isDryRun` requests a
  * dry run.
  */
-export async function lowerMemory(cgroup: Cgroup, maxBytes: number, isTrial = false): Promise<void> {
+export async function lowerMemory(cgroup: Cgroup, maxBytes: number, isDryRun = false): Promise<void> {
   const limit = await cgroup.find('memory.max');
   if (limit === undefined) return;
   try {
     if (parseMemoryBytes(limit) <= maxBytes) return;
     const neededBytes = memoryInUse(await currentBytes(cgroup), (await cgroup.find('memory.stat')) ?? '');
-    if (neededBytes > maxBytes) throw memoryRefusal(neededBytes, maxBytes);
-    if (isTrial) return;
-    await squeeze(cgroup, maxBytes);
+    if (neededBytes > maxBytes) throw memoryInUseError(neededBytes, maxBytes);
+    if (isDryRun) return;
+    await reclaimTo(cgroup, maxBytes);
     await cgroup.write({ file: 'memory.max', value: encodeMemoryBytes(maxBytes) });
   } finally {
     // Always reset memory.high: a previous agent may have crashed while it was set.
@@ -30,12 +30,12 @@ export async function lowerMemory(cgroup: Cgroup, maxBytes: number, isTrial = fa
   }
 }
 
-async function squeeze(cgroup: Cgroup, maxBytes: number): Promise<void> {
+async function reclaimTo(cgroup: Cgroup, maxBytes: number): Promise<void> {
   for (let tries = 1; ; tries++) {
     await cgroup.write({ file: 'memory.high', value: encodeMemoryBytes(maxBytes) });
     const leftBytes = await currentBytes(cgroup);
     if (leftBytes <= maxBytes) return;
-    if (tries === TRIES) throw memoryRefusal(leftBytes, maxBytes);
+    if (tries === TRIES) throw memoryInUseError(leftBytes, maxBytes);
     await delay(PAUSE_MS);
   }
 }

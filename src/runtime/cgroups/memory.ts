@@ -103,7 +103,7 @@ export function memoryInUse(currentBytes: number, stat: string): number {
 }
 
 /** Creates the error for a memory limit below the current usage. */
-export function memoryRefusal(usedBytes: number, maxBytes: number): MesoError {
+export function memoryInUseError(usedBytes: number, maxBytes: number): MesoError {
   const megabytes = (bytes: number) => `${(bytes / BYTES_PER_MB).toFixed(1)} MB`;
   return new MesoError('REFUSED', `${megabytes(usedBytes)} of memory are in use, more than ${megabytes(maxBytes)}`);
 }

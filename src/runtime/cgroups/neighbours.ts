@@ -11,15 +11,15 @@ import type { CgroupRoot } from './root.js';
 const TITLE = /^mesoctl-supervisor ([0-9a-f-]{36})\0/i;
 
 /** Ids of the containers whose supervisors live in `root`, without those that are `known` to be ours. */
-export async function findNeighbours(
+export async function findForeignContainers(
   root: Pick<CgroupRoot, 'supervisors'>,
   known: ReadonlySet<string>,
 ): Promise<ReadonlySet<string>> {
-  const kept = await Promise.all((await root.supervisors.pids()).map((pid) => findKept(pid, known)));
+  const kept = await Promise.all((await root.supervisors.pids()).map((pid) => findSupervisedContainer(pid, known)));
   return new Set(kept.filter((containerId) => containerId !== undefined));
 }
 
-async function findKept(pid: number, known: ReadonlySet<string>): Promise<string | undefined> {
+async function findSupervisedContainer(pid: number, known: ReadonlySet<string>): Promise<string | undefined> {
   try {
     const containerId = TITLE.exec(await readFile(`/proc/${pid}/cmdline`, 'utf8'))?.[1];
     if (containerId === undefined || known.has(containerId)) return undefined;

@@ -7,7 +7,7 @@ import type { RunningContainer } from '../isolators/isolator.js';
 type Owner = Pick<RunningContainer, 'containerId' | 'cgroup'>;
 
 /** Cgroups to scan per event-loop tick, which takes about 1 ms. */
-const LOOK_AT_ONCE = 64;
+const SCANS_PER_TICK = 64;
 /** Link count of a directory without subdirectories. */
 const LEAF_LINKS = 2n;
 
@@ -15,29 +15,29 @@ export class CgroupOwners {
   /** Cgroup inodes by container id. */
   #inodes: ReadonlyMap<string, readonly string[]> = new Map();
   /** Inodes that matched no container in the last lookup. */
-  #strange: ReadonlySet<string> = new Set();
+  #unmatched: ReadonlySet<string> = new Set();
   /** Inodes unmatched twice in a row. A launching container would be known by then. */
   #foreign: ReadonlySet<string> = new Set();
 
   /** Returns container ids by inode. Scans are cached, and repeated only for an inode that may be new. */
   async find(inodes: ReadonlySet<string>, owners: readonly Owner[]): Promise<ReadonlyMap<string, string>> {
-    let found = await this.#look(owners, this.#inodes);
+    let found = await this.#scan(owners, this.#inodes);
     if ([...inodes].some((inode) => !found.has(inode) && !this.#foreign.has(inode)))
-      found = await this.#look(owners, new Map());
-    const strange = [...inodes].filter((inode) => !found.has(inode));
-    this.#foreign = new Set(strange.filter((inode) => this.#strange.has(inode)));
-    this.#strange = new Set(strange);
+      found = await this.#scan(owners, new Map());
+    const unmatchedInodes = [...inodes].filter((inode) => !found.has(inode));
+    this.#foreign = new Set(unmatchedInodes.filter((inode) => this.#unmatched.has(inode)));
+    this.#unmatched = new Set(unmatchedInodes);
     return found;
   }
 
-  async #look(
+  async #scan(
     owners: readonly Owner[],
     known: ReadonlyMap<string, readonly string[]>,
   ): Promise<ReadonlyMap<string, string>> {
     const seen = new Map<string, readonly string[]>();
     let looks = 0;
     for (const { cgroup, containerId } of owners) {
-      if (!known.has(containerId) && ++looks % LOOK_AT_ONCE === 0) await nextTurn();
+      if (!known.has(containerId) && ++looks % SCANS_PER_TICK === 0) await nextTurn();
       seen.set(containerId, known.get(containerId) ?? (cgroup === undefined ? [] : inodesOf(cgroup.path)));
     }
     this.#inodes = seen;

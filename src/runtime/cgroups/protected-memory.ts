@@ -22,15 +22,15 @@ export class ProtectedMemory {
   set(containerId: string, bytes: number): void {
     if (this.#bytesOf.get(containerId) === bytes) return;
     this.#bytesOf.set(containerId, bytes);
-    this.#carry();
+    this.#scheduleWrite();
   }
 
   delete(containerId: string): void {
-    if (this.#bytesOf.delete(containerId)) this.#carry();
+    if (this.#bytesOf.delete(containerId)) this.#scheduleWrite();
   }
 
   /** Schedules a background write. Concurrent changes are coalesced. */
-  #carry(): void {
+  #scheduleWrite(): void {
     this.#isWritten = false;
     if (!this.#writing) void this.#write();
   }

@@ -2,8 +2,8 @@
 import { statSync } from 'node:fs';
 import { MesoError } from '../../base/error.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { numbersOf } from './device-number.js';
-import { type DeviceRule, MAY_ALL, MAY_MAKE, MAY_READ, MAY_WRITE } from './device-rules.js';
+import { splitDeviceNumber } from './device-number.js';
+import { type DeviceRule, MAY_ALL, MAY_MKNOD, MAY_READ, MAY_WRITE } from './device-rules.js';
 
 export interface MachineDevice {
   /** Absolute path of the device node. */
@@ -14,7 +14,7 @@ export interface MachineDevice {
 /** Resolves the allowed devices. Throws BAD_INPUT if a path is not a device. */
 export function findAllowedDevices(allowed: readonly mesos.DeviceAccess[]): readonly MachineDevice[] {
   return allowed.map(({ access: { mknod, read, write }, device: { path = '' } }) => {
-    const access = (mknod === true ? MAY_MAKE : 0) | (read === true ? MAY_READ : 0) | (write === true ? MAY_WRITE : 0);
+    const access = (mknod === true ? MAY_MKNOD : 0) | (read === true ? MAY_READ : 0) | (write === true ? MAY_WRITE : 0);
     const found = findDevice(path, access);
     if (found !== undefined) return found;
     throw new MesoError('BAD_INPUT', `--allowed-devices: ${path} is no device of this machine`);
@@ -24,5 +24,5 @@ export function findAllowedDevices(allowed: readonly mesos.DeviceAccess[]): read
 export function findDevice(path: string, access = MAY_ALL): MachineDevice | undefined {
   const facts = statSync(path, { throwIfNoEntry: false });
   if (facts === undefined || !(facts.isBlockDevice() || facts.isCharacterDevice())) return undefined;
-  return { path, rule: { type: facts.isBlockDevice() ? 'block' : 'char', ...numbersOf(facts.rdev), access } };
+  return { path, rule: { type: facts.isBlockDevice() ? 'block' : 'char', ...splitDeviceNumber(facts.rdev), access } };
 }

@@ -6,6 +6,6 @@ export interface DeviceNumber {
 }
 
 /** Splits st_dev or st_rdev into a 12-bit major and a 20-bit minor (new_encode_dev). */
-export function numbersOf(device: number): DeviceNumber {
+export function splitDeviceNumber(device: number): DeviceNumber {
   return { major: (device >>> 8) & 0xfff, minor: (device & 0xff) | ((device >>> 12) & 0xfff00) };
 }

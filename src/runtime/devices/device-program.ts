@@ -2,13 +2,13 @@
  * Rules about devices as a program for the kernel, which runs it whenever a process of the cgroup opens or makes one (eBPF, type CGROUP_DEVICE).
  * Pure. Sources: bpf.h (struct bpf_cgroup_dev_ctx), instruction-set.rst.
  */
-import { type DeviceRule, joinRules, MAY_ALL } from './device-rules.js';
+import { type DeviceRule, mergeDeviceRules, MAY_ALL } from './device-rules.js';
 
 const TYPES = { block: 1, char: 2 } as const;
 
 /** eBPF registers. The kernel passes the request in r1 and expects the result in r0. */
-const ANSWER = 0;
-const ASKED = 1;
+const RESULT = 0;
+const REQUEST = 1;
 const TYPE = 2;
 const ACCESS = 3;
 const MAJOR = 4;
@@ -35,19 +35,19 @@ interface Instruction {
 
 /** Unpacks the request. The first word has the device type in its low half and the access in its high half. */
 const BEGIN: readonly Instruction[] = [
-  { code: LOAD, to: TYPE, from: ASKED, offset: 0 },
+  { code: LOAD, to: TYPE, from: REQUEST, offset: 0 },
   { code: AND, to: TYPE, value: 0xffff },
-  { code: LOAD, to: ACCESS, from: ASKED, offset: 0 },
+  { code: LOAD, to: ACCESS, from: REQUEST, offset: 0 },
   { code: SHIFT_RIGHT, to: ACCESS, value: 16 },
-  { code: LOAD, to: MAJOR, from: ASKED, offset: 4 },
-  { code: LOAD, to: MINOR, from: ASKED, offset: 8 },
+  { code: LOAD, to: MAJOR, from: REQUEST, offset: 4 },
+  { code: LOAD, to: MINOR, from: REQUEST, offset: 8 },
 ];
 
-const answer = (value: 0 | 1): readonly Instruction[] => [{ code: SET, to: ANSWER, value }, { code: EXIT }];
+const answer = (value: 0 | 1): readonly Instruction[] => [{ code: SET, to: RESULT, value }, { code: EXIT }];
 
 /** Allows what a rule allows, and nothing else. */
 export function compileDeviceRules(rules: readonly DeviceRule[]): Buffer {
-  return Buffer.concat([...BEGIN, ...joinRules(rules).flatMap(allow), ...answer(0)].map(encode));
+  return Buffer.concat([...BEGIN, ...mergeDeviceRules(rules).flatMap(allow), ...answer(0)].map(encode));
 }
 
 /** Each condition that does not hold leads to the next rule. */
@@ -56,9 +56,9 @@ function allow({ access, major, minor, type }: DeviceRule): readonly Instruction
     value === undefined ? [] : [{ code: JUMP_UNLESS, to: register, value }];
   // The requested access must be a subset of the allowed one. r1 is free after unpacking.
   const isWithin: readonly Instruction[] = [
-    { code: COPY, to: ASKED, from: ACCESS },
-    { code: AND, to: ASKED, value: access },
-    { code: JUMP_UNLESS_SAME, to: ASKED, from: ACCESS },
+    { code: COPY, to: REQUEST, from: ACCESS },
+    { code: AND, to: REQUEST, value: access },
+    { code: JUMP_UNLESS_SAME, to: REQUEST, from: ACCESS },
   ];
   const all = [
     ...unless(TYPE, TYPES[type]),

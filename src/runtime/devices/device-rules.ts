@@ -1,9 +1,9 @@
 /** Device access rules and their defaults. Pure. See docs/protocol.md#isolators. */
 /** Bits of `access`, as the kernel has them (BPF_DEVCG_ACC_*). */
-export const MAY_MAKE = 1;
+export const MAY_MKNOD = 1;
 export const MAY_READ = 2;
 export const MAY_WRITE = 4;
-export const MAY_ALL = MAY_MAKE | MAY_READ | MAY_WRITE;
+export const MAY_ALL = MAY_MKNOD | MAY_READ | MAY_WRITE;
 
 /** Allows access to devices. An undefined major or minor is a wildcard. */
 export interface DeviceRule {
@@ -16,7 +16,7 @@ export interface DeviceRule {
 const char = (major: number, minor?: number): DeviceRule => ({ type: 'char', major, minor, access: MAY_ALL });
 
 /** The default whitelist of Mesos. Permission to create a node does not allow opening it. */
-export const USUAL_DEVICES: readonly DeviceRule[] = [
+export const DEFAULT_DEVICE_RULES: readonly DeviceRule[] = [
   char(1, 3), // null
   char(1, 5), // zero
   char(1, 7), // full
@@ -29,12 +29,12 @@ export const USUAL_DEVICES: readonly DeviceRule[] = [
   char(4, 0), // tty0
   char(4, 1), // tty1
   char(10, 200), // net/tun
-  { type: 'char', access: MAY_MAKE },
-  { type: 'block', access: MAY_MAKE },
+  { type: 'char', access: MAY_MKNOD },
+  { type: 'block', access: MAY_MKNOD },
 ];
 
 /** Merges the rules for each device, so that separate read and write rules allow O_RDWR. */
-export function joinRules(rules: readonly DeviceRule[]): readonly DeviceRule[] {
+export function mergeDeviceRules(rules: readonly DeviceRule[]): readonly DeviceRule[] {
   const joined = new Map<string, DeviceRule>();
   for (const rule of rules) {
     const key = `${rule.type} ${rule.major} ${rule.minor}`;

@@ -3,14 +3,14 @@
  * survives restarts and reboots until released.
  */
 import { MesoError } from '../../base/error.js';
-import type { MemoryPart } from '../container-memory.js';
+import type { ContainerStateSection } from '../container-memory.js';
 import type { Gpu } from './nvidia.js';
 
-export class GpuShares {
+export class GpuAllocator {
   constructor(
     private readonly gpus: readonly Gpu[],
     /** Persisted GPU UUIDs of each container. */
-    private readonly memory: MemoryPart<readonly string[]>,
+    private readonly memory: ContainerStateSection<readonly string[]>,
   ) {}
 
   /** Allocates `count` GPUs. Throws LAUNCH_FAILED if too few are free. */

@@ -6,11 +6,11 @@ import { realpathSync } from 'node:fs';
 import { posix } from 'node:path';
 import { MS_BIND, MS_NODEV, MS_NOSUID, MS_RDONLY } from '../isolators/clone-flags.js';
 import type { MountStep } from '../launcher/launch-plan.js';
-import { namesIn } from './nvidia.js';
+import { listDirectorySorted } from './nvidia.js';
 
-const PLACE = '/usr/local/nvidia';
-const LIBRARY_PLACE = `${PLACE}/lib64`;
-const PROGRAM_PLACE = `${PLACE}/bin`;
+const DRIVER_TARGET = '/usr/local/nvidia';
+const LIBRARY_TARGET = `${DRIVER_TARGET}/lib64`;
+const PROGRAM_TARGET = `${DRIVER_TARGET}/bin`;
 const CPU = process.arch === 'arm64' ? 'aarch64' : 'x86_64';
 const LIBRARY_DIRS = [
   `/usr/lib/${CPU}-linux-gnu`,
@@ -28,14 +28,14 @@ const PROGRAMS = /^nvidia-(cuda-mps-(control|server)|debugdump|smi)$/;
 /** Returns the driver's mounts, or none if it is not in a standard location. For `root` see `findNvidia`. */
 export function driverMounts(root = '/'): readonly MountStep[] {
   const files = [
-    ...filesIn(root, LIBRARY_DIRS, LIBRARIES, LIBRARY_PLACE),
-    ...filesIn(root, PROGRAM_DIRS, PROGRAMS, PROGRAM_PLACE),
+    ...filesIn(root, LIBRARY_DIRS, LIBRARIES, LIBRARY_TARGET),
+    ...filesIn(root, PROGRAM_DIRS, PROGRAMS, PROGRAM_TARGET),
   ];
   if (files.length === 0) return [];
   // A tmpfs holds the mount points, so the image is not modified.
   const place = {
     source: 'nvidia',
-    target: PLACE,
+    target: DRIVER_TARGET,
     type: 'tmpfs',
     flags: MS_NODEV | MS_NOSUID,
     data: 'size=64k,mode=755',
@@ -50,8 +50,8 @@ export function driverVariables(environment: Readonly<Record<string, string>>): 
     return places.includes(place) ? places.join(':') : [...places, place].join(':');
   };
   return {
-    LD_LIBRARY_PATH: withPlace('LD_LIBRARY_PATH', LIBRARY_PLACE),
-    ...(environment.PATH === undefined ? {} : { PATH: withPlace('PATH', PROGRAM_PLACE) }),
+    LD_LIBRARY_PATH: withPlace('LD_LIBRARY_PATH', LIBRARY_TARGET),
+    ...(environment.PATH === undefined ? {} : { PATH: withPlace('PATH', PROGRAM_TARGET) }),
   };
 }
 
@@ -59,7 +59,7 @@ export function driverVariables(environment: Readonly<Record<string, string>>): 
 function filesIn(root: string, directories: readonly string[], names: RegExp, place: string): readonly MountStep[] {
   const found = new Map<string, MountStep>();
   for (const directory of directories.map((one) => posix.join(root, one)))
-    for (const name of namesIn(directory).filter((one) => names.test(one) && !found.has(one))) {
+    for (const name of listDirectorySorted(directory).filter((one) => names.test(one) && !found.has(one))) {
       const source = findFile(posix.join(directory, name));
       const flags = MS_BIND | MS_RDONLY | MS_NODEV | MS_NOSUID;
       if (source !== undefined) found.set(name, { source, target: `${place}/${name}`, type: '', flags, data: '' });

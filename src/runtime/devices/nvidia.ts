@@ -20,7 +20,7 @@ export interface NvidiaDriver {
   readonly control: readonly MachineDevice[];
 }
 
-export interface NvidiaLack {
+export interface NvidiaUnavailable {
   readonly missing: string;
   readonly remedy: string;
   /** False if the host has no GPUs, so there is nothing to fix. */
@@ -39,21 +39,21 @@ const VENDOR = '0x10de';
 const DISPLAY_CLASS = /^0x03/;
 
 /**
- * Finds the driver and GPUs below `root`, which tests override. `places` selects GPUs by nvidia-smi index; the others
+ * Finds the driver and GPUs below `root`, which tests override. `indexes` selects GPUs by nvidia-smi index; the others
  * are not checked and may be broken.
  */
-export function findNvidia(root = '/', places?: readonly number[]): NvidiaDriver | NvidiaLack {
-  const found = namesIn(join(root, GPUS)).flatMap((bus) => readGpu(join(root, GPUS, bus, 'information')));
-  if (found.length === 0) return lackWithoutDriver(root);
-  const strange = places?.find((place) => found[place] === undefined);
+export function findNvidia(root = '/', indexes?: readonly number[]): NvidiaDriver | NvidiaUnavailable {
+  const found = listDirectorySorted(join(root, GPUS)).flatMap((bus) => readGpu(join(root, GPUS, bus, 'information')));
+  if (found.length === 0) return diagnoseMissingDriver(root);
+  const strange = indexes?.find((place) => found[place] === undefined);
   if (strange !== undefined)
-    return lackOf(`--nvidia-gpu-devices names ${strange}: the last one here is ${found.length - 1}`, 'nvidia-smi -L');
-  const chosen = places === undefined ? found : places.flatMap((place) => found[place] ?? []);
+    return unavailable(`--nvidia-gpu-devices names ${strange}: the last one here is ${found.length - 1}`, 'nvidia-smi -L');
+  const chosen = indexes === undefined ? found : indexes.flatMap((place) => found[place] ?? []);
   const deviceOf = (name: string) => findDevice(join(root, 'dev', name));
   const missing = [...chosen.map(({ name }) => name), ...CONTROL].find((name) => deviceOf(name) === undefined);
-  if (missing !== undefined) return lackOf(`there is no /dev/${missing}`, NODES_REMEDY);
+  if (missing !== undefined) return unavailable(`there is no /dev/${missing}`, NODES_REMEDY);
   const sleeping = chosen.find(({ uuid }) => uuid.includes('?'));
-  if (sleeping !== undefined) return lackOf(`the driver does not know which GPU /dev/${sleeping.name} is`, WAKE_REMEDY);
+  if (sleeping !== undefined) return unavailable(`the driver does not know which GPU /dev/${sleeping.name} is`, WAKE_REMEDY);
   return {
     gpus: chosen.flatMap(({ name, uuid }) => {
       const device = deviceOf(name);
@@ -63,13 +63,13 @@ export function findNvidia(root = '/', places?: readonly number[]): NvidiaDriver
   };
 }
 
-function lackOf(missing: string, remedy: string): NvidiaLack {
+function unavailable(missing: string, remedy: string): NvidiaUnavailable {
   return { missing, remedy, hasGpus: true };
 }
 
 /** Like `findNvidia`, but throws ISOLATION_MISSING on failure. */
-export function requireNvidia(places?: readonly number[], root?: string): NvidiaDriver {
-  const driver = findNvidia(root, places);
+export function requireNvidia(indexes?: readonly number[], root?: string): NvidiaDriver {
+  const driver = findNvidia(root, indexes);
   if ('missing' in driver)
     throw new MesoError('ISOLATION_MISSING', `gpu/nvidia: ${driver.missing}`, { suggestions: [driver.remedy] });
   return driver;
@@ -84,9 +84,9 @@ function readGpu(path: string): readonly { readonly name: string; readonly uuid:
   return minor === undefined || uuid === undefined || isExcluded ? [] : [{ name: `nvidia${minor}`, uuid }];
 }
 
-function lackWithoutDriver(root: string): NvidiaLack {
+function diagnoseMissingDriver(root: string): NvidiaUnavailable {
   const factOf = (device: string, name: string) => readOrEmpty(join(root, PCI, device, name)).trim();
-  const cards = namesIn(join(root, PCI)).filter(
+  const cards = listDirectorySorted(join(root, PCI)).filter(
     (device) => factOf(device, 'vendor') === VENDOR && DISPLAY_CLASS.test(factOf(device, 'class')),
   );
   return cards.length === 0
@@ -99,7 +99,7 @@ function lackWithoutDriver(root: string): NvidiaLack {
 }
 
 /** Lists a directory sorted by name, which is bus order. Empty if it is missing. */
-export function namesIn(directory: string): readonly string[] {
+export function listDirectorySorted(directory: string): readonly string[] {
   try {
     return readdirSync(directory).sort();
   } catch {

@@ -2,7 +2,7 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SystemHelper } from '../process/system-helper.js';
-import { sandboxWithin } from '../sandbox/paths.js';
+import { nestedSandboxDir } from '../sandbox/paths.js';
 import type { WatchedGroup } from '../watched-containers.js';
 
 export interface DiskMeter {
@@ -22,7 +22,7 @@ export class SandboxMeter implements DiskMeter {
     const { members, sandboxDir } = group;
     const changes = members.map(({ containerId }) => join(this.rootsDir, containerId, 'upper'));
     const all = await this.sizeOf([sandboxDir, ...changes]);
-    const left = await findLeft(group);
+    const left = await findTerminatedSandboxes(group);
     return left.length === 0 ? all : Math.max(0, all - (await this.sizeOf(left)));
   }
 
@@ -39,9 +39,9 @@ export class SandboxMeter implements DiskMeter {
 }
 
 /** Returns the sandboxes of a group's terminated tasks, which are excluded from both its quota and its usage. */
-async function findLeft({ containerId, members, sandboxDir }: WatchedGroup): Promise<readonly string[]> {
+async function findTerminatedSandboxes({ containerId, members, sandboxDir }: WatchedGroup): Promise<readonly string[]> {
   const running = new Set(members.map((member) => member.containerId));
   if (running.size === 0 || running.has(containerId)) return [];
-  const known = await readdir(sandboxWithin(sandboxDir, '')).catch(() => []);
-  return known.filter((id) => !running.has(id)).map((id) => sandboxWithin(sandboxDir, id));
+  const known = await readdir(nestedSandboxDir(sandboxDir, '')).catch(() => []);
+  return known.filter((id) => !running.has(id)).map((id) => nestedSandboxDir(sandboxDir, id));
 }

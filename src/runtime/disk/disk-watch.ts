@@ -2,13 +2,13 @@
 import { messageOf } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
 import type { ContainerResources } from '../isolators/isolator.js';
-import { Rounds } from '../rounds.js';
+import { Poller } from '../rounds.js';
 import { WatchedContainers, type WatchedGroup } from '../watched-containers.js';
 import type { DiskMeter } from './disk-meter.js';
 
 const BYTES_PER_MB = 1024 * 1024;
 
-export interface DiskWatchSettings {
+export interface DiskUsageMonitorSettings {
   /** Interval between measurements. */
   readonly watchIntervalMs: number;
   /** Whether to report containers over quota (--enforce-container-disk-quota). */
@@ -21,18 +21,18 @@ export interface DiskExcess {
   readonly usedBytes: number | undefined;
 }
 
-export class DiskWatch {
+export class DiskUsageMonitor {
   readonly #used = new Map<string, number>();
-  readonly #rounds: Rounds;
+  readonly #poller: Poller;
   #isClosed = false;
-  readonly containers = new WatchedContainers<DiskExcess>(() => this.#rounds.begin());
+  readonly containers = new WatchedContainers<DiskExcess>(() => this.#poller.begin());
 
   constructor(
-    private readonly settings: DiskWatchSettings,
+    private readonly settings: DiskUsageMonitorSettings,
     private readonly meter: DiskMeter,
     private readonly logger: Logger,
   ) {
-    this.#rounds = new Rounds({
+    this.#poller = new Poller({
       intervalMs: settings.watchIntervalMs,
       look: () => this.#measureAll(),
       isNeeded: () => !this.containers.isEmpty,
@@ -46,7 +46,7 @@ export class DiskWatch {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    await Promise.all([this.#rounds.close(), this.meter.close()]);
+    await Promise.all([this.#poller.close(), this.meter.close()]);
   }
 
   async #measureAll(): Promise<void> {
@@ -64,16 +64,16 @@ export class DiskWatch {
     try {
       const usedBytes = await this.meter.measure(group);
       this.#used.set(containerId, usedBytes);
-      if (quotaBytes !== undefined && usedBytes > quotaBytes) this.#tell(group, { quotaBytes, usedBytes });
+      if (quotaBytes !== undefined && usedBytes > quotaBytes) this.#report(group, { quotaBytes, usedBytes });
     } catch (error) {
       if (this.#isClosed) return;
       this.logger.warn({ containerId, reason: messageOf(error) }, 'cannot measure what a container takes of the disk');
       const isHidden = (error as NodeJS.ErrnoException).code === 'ELOOP';
-      if (isHidden && quotaBytes !== undefined) this.#tell(group, { quotaBytes, usedBytes: undefined });
+      if (isHidden && quotaBytes !== undefined) this.#report(group, { quotaBytes, usedBytes: undefined });
     }
   }
 
-  #tell(group: WatchedGroup, excess: DiskExcess): void {
+  #report(group: WatchedGroup, excess: DiskExcess): void {
     if (this.settings.enforcesQuota) this.containers.tell(group, excess);
   }
 }

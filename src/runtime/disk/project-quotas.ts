@@ -7,24 +7,24 @@ export class ProjectQuotas {
 
   /** Assigns existing and future files below `path` to the project. 0 clears the assignment. */
   async mark(project: number, path: string): Promise<void> {
-    await this.#ask('mark', project, path);
+    await this.#request('mark', project, path);
   }
 
   /** Sets the project's limit on the file system of `path`. 0 means unlimited. */
   async limit(project: number, path: string, limitBytes: number): Promise<void> {
-    await this.#ask('limit', project, path, limitBytes);
+    await this.#request('limit', project, path, limitBytes);
   }
 
   /** Bytes of the project on the file system of `path`. */
   used(project: number, path: string): Promise<number> {
-    return this.#ask('used', project, path);
+    return this.#request('used', project, path);
   }
 
   close(): Promise<void> {
     return this.#helper.close();
   }
 
-  async #ask(verb: string, project: number, path: string, limitBytes = 0): Promise<number> {
+  async #request(verb: string, project: number, path: string, limitBytes = 0): Promise<number> {
     const fields = [verb, String(project), String(limitBytes), path];
     const [bytes] = await this.#helper.find(
       `${verb} ${path}`,

@@ -4,12 +4,12 @@
  */
 import { MesoError } from '../../base/error.js';
 import type { RangeList } from '../../offers/resources/resource-value.js';
-import type { ContainerMemory, MemoryPart } from '../container-memory.js';
+import type { ContainerStateStore, ContainerStateSection } from '../container-memory.js';
 import type { WatchedGroup } from '../watched-containers.js';
 import type { DiskMeter } from './disk-meter.js';
 import type { ProjectQuotas } from './project-quotas.js';
 
-interface KeptProject {
+interface StoredProject {
   readonly project: number;
   readonly paths: readonly string[];
 }
@@ -20,46 +20,46 @@ export interface ProjectCounts {
   readonly free: number;
 }
 
-export interface ProjectsOptions {
+export interface QuotaProjectOptions {
   /** Project ids reserved for this agent. */
   readonly range: RangeList;
   /** A directory on the file system with the quotas. */
   readonly workDir: string;
-  readonly memory: ContainerMemory;
+  readonly memory: ContainerStateStore;
   readonly quotas: ProjectQuotas;
 }
 
-export class Projects implements DiskMeter {
-  readonly #kept: MemoryPart<KeptProject>;
+export class QuotaProjectAllocator implements DiskMeter {
+  readonly #records: ContainerStateSection<StoredProject>;
 
-  constructor(private readonly options: ProjectsOptions) {
-    this.#kept = options.memory.part('project', parseProject);
+  constructor(private readonly options: QuotaProjectOptions) {
+    this.#records = options.memory.part('project', parseProject);
   }
 
   has(containerId: string): boolean {
-    return this.#kept.find(containerId) !== undefined;
+    return this.#records.find(containerId) !== undefined;
   }
 
   /** Charges `paths` to the container's project, shared with the parent `around`. Throws LAUNCH_FAILED. */
   async assign(containerId: string, paths: readonly string[], around?: string): Promise<void> {
-    const project = (around === undefined ? undefined : this.#kept.find(around)?.project) ?? this.#findFree();
-    await this.#kept.keep(containerId, { project, paths });
+    const project = (around === undefined ? undefined : this.#records.find(around)?.project) ?? this.#findFree();
+    await this.#records.keep(containerId, { project, paths });
     for (const path of paths) await this.options.quotas.mark(project, path);
   }
 
   /** Sets the container's quota. Undefined removes it. */
   async limit(containerId: string, bytes: number | undefined): Promise<void> {
-    const kept = this.#kept.find(containerId);
-    if (kept !== undefined) await this.options.quotas.limit(kept.project, this.options.workDir, bytes ?? 0);
+    const stored = this.#records.find(containerId);
+    if (stored !== undefined) await this.options.quotas.limit(stored.project, this.options.workDir, bytes ?? 0);
   }
 
   async release(containerId: string): Promise<void> {
-    const kept = this.#kept.find(containerId);
-    if (kept === undefined) return;
-    for (const path of kept.paths) await this.options.quotas.mark(0, path).catch(ignoreMissing);
-    const users = [...this.#kept.all().values()].filter(({ project }) => project === kept.project);
-    if (users.length === 1) await this.options.quotas.limit(kept.project, this.options.workDir, 0);
-    await this.#kept.drop(containerId);
+    const stored = this.#records.find(containerId);
+    if (stored === undefined) return;
+    for (const path of stored.paths) await this.options.quotas.mark(0, path).catch(ignoreMissing);
+    const users = [...this.#records.all().values()].filter(({ project }) => project === stored.project);
+    if (users.length === 1) await this.options.quotas.limit(stored.project, this.options.workDir, 0);
+    await this.#records.drop(containerId);
   }
 
   get counts(): ProjectCounts {
@@ -70,8 +70,8 @@ export class Projects implements DiskMeter {
   }
 
   measure({ containerId }: WatchedGroup): Promise<number> {
-    const kept = this.#kept.find(containerId);
-    return kept === undefined ? Promise.resolve(0) : this.options.quotas.used(kept.project, this.options.workDir);
+    const stored = this.#records.find(containerId);
+    return stored === undefined ? Promise.resolve(0) : this.options.quotas.used(stored.project, this.options.workDir);
   }
 
   close(): Promise<void> {
@@ -79,7 +79,7 @@ export class Projects implements DiskMeter {
   }
 
   #taken(): ReadonlySet<number> {
-    return new Set([...this.#kept.all().values()].map(({ project }) => project));
+    return new Set([...this.#records.all().values()].map(({ project }) => project));
   }
 
   #findFree(): number {
@@ -92,8 +92,8 @@ export class Projects implements DiskMeter {
   }
 }
 
-function parseProject(kept: unknown): KeptProject | undefined {
-  const { paths, project } = (kept ?? {}) as Partial<KeptProject>;
+function parseProject(stored: unknown): StoredProject | undefined {
+  const { paths, project } = (stored ?? {}) as Partial<StoredProject>;
   return typeof project === 'number' && Array.isArray(paths) ? { project, paths } : undefined;
 }
 

@@ -2,14 +2,14 @@
 import { hostname as machineName } from 'node:os';
 import { MesoError } from '../../base/error.js';
 import { findPasswdEntry } from '../account-files.js';
-import type { MemoryPart } from '../container-memory.js';
+import type { ContainerStateSection } from '../container-memory.js';
 import type { ContainerRoot, ContainerSpec } from '../containerizer.js';
 import { CLONE_NEWUSER } from '../isolators/clone-flags.js';
 import type { LaunchContribution } from '../isolators/isolator.js';
-import type { Machine } from '../machine.js';
+import type { HostRuntime } from '../machine.js';
 import { rootlessUserMap, subordinateUserMap, type UserMap } from '../user-map.js';
 import type { UserIds } from '../users.js';
-import { findIdsLack } from '../volumes/ids-in-volumes.js';
+import { probeIdMappedMounts } from '../volumes/ids-in-volumes.js';
 import { readImageFile } from './image-file.js';
 import { type AccountFiles, type ImageUser, resolveImageUser } from './image-user.js';
 import type { DockerSpec } from './run-options.js';
@@ -42,11 +42,11 @@ export function isDockerSpec(spec: ContainerSpec): spec is DockerContainerSpec {
 }
 
 export class DockerLaunches {
-  readonly #agent: Machine['agent'];
-  readonly #records: MemoryPart<DockerRecord>;
+  readonly #agent: HostRuntime['agent'];
+  readonly #records: ContainerStateSection<DockerRecord>;
   readonly #supervisorPath: string;
 
-  constructor({ agent, memory }: Pick<Machine, 'agent' | 'memory'>, supervisorPath: string) {
+  constructor({ agent, memory }: Pick<HostRuntime, 'agent' | 'memory'>, supervisorPath: string) {
     this.#agent = agent;
     this.#records = memory.part('docker-semantics', (stored) => stored as DockerRecord | undefined);
     this.#supervisorPath = supervisorPath;
@@ -61,7 +61,7 @@ export class DockerLaunches {
     const user = resolveImageUser({ ...docker, rootAlias }, files);
     if (this.#agent.uid !== 0) return this.#rootless(docker.user === undefined ? undefined : user, user.home, files);
     if (hostUser === undefined) return { user, contribution: {} };
-    const reason = await findIdsLack(
+    const reason = await probeIdMappedMounts(
       [...root.layers.slice(0, 1), ...(root.changesDir ? [root.changesDir] : [])],
       this.#supervisorPath,
     );

@@ -8,13 +8,13 @@ import { dial } from '../../net/dial.js';
 import type { ContainerCheckpoint, ContainerizerEvents, ContainerProcess, ContainerSpec } from '../containerizer.js';
 import type { ContainerStreams } from '../streams/container-streams.js';
 import type { ContainerInit } from './container-init.js';
-import type { Engine, EngineContainer } from './engine/engine.js';
-import { Execs } from './exec/execs.js';
+import type { DockerEngine, EngineContainer } from './engine/engine.js';
+import { DockerExecManager } from './exec/execs.js';
 import { ContainerPorts } from './ports/container-ports.js';
 import { TaskStreams } from './streams/task-streams.js';
 
 export interface ContainerAccessOptions {
-  readonly engine: Engine;
+  readonly engine: DockerEngine;
   readonly recordDir: string;
   readonly maxLogSizeBytes: number;
   readonly maxLogFiles: number;
@@ -23,18 +23,18 @@ export interface ContainerAccessOptions {
 }
 
 /** The last inspection result of a container. Undefined if its state is unknown. */
-type Seen = EngineContainer | undefined;
+type InspectedContainer = EngineContainer | undefined;
 
 export class ContainerAccess {
-  readonly #engine: Engine;
-  readonly #execs: Execs;
+  readonly #engine: DockerEngine;
+  readonly #execs: DockerExecManager;
   readonly #ports: ContainerPorts;
   /** Streams of attachable tasks, by container name. */
   readonly #streams = new Map<string, Promise<TaskStreams>>();
 
   constructor({ maxLogFiles, maxLogSizeBytes, recordDir, ...options }: ContainerAccessOptions) {
     this.#engine = options.engine;
-    this.#execs = new Execs({ ...options, maxBytes: maxLogSizeBytes, oldFiles: maxLogFiles });
+    this.#execs = new DockerExecManager({ ...options, maxBytes: maxLogSizeBytes, oldFiles: maxLogFiles });
     this.#ports = new ContainerPorts(join(recordDir, 'ports'));
   }
 
@@ -46,7 +46,7 @@ export class ContainerAccess {
   /** Starts an exec process in the container `host`. */
   launch(
     spec: ContainerSpec & { readonly joins: string },
-    host: Seen,
+    host: InspectedContainer,
     starting: (checkpoint: ContainerCheckpoint) => Promise<void>,
   ): Promise<ContainerProcess> {
     if (host?.State.Running !== true)
@@ -75,13 +75,13 @@ export class ContainerAccess {
     const terminals = [...hosts.values()].filter(({ Config }) => Config.Tty);
     await Promise.allSettled([
       this.#ports.clear(),
-      this.#execs.endLeft(inits),
+      this.#execs.killOrphans(inits),
       ...terminals.map(({ Name }) => this.#findStreams(Name.slice(1), true)),
     ]);
   }
 
   /** Returns the streams of an exec process, or of the task in `found`. Throws NOT_FOUND. */
-  async attach(containerId: string, found: Seen): Promise<ContainerStreams> {
+  async attach(containerId: string, found: InspectedContainer): Promise<ContainerStreams> {
     if (this.has(containerId)) return this.#execs.attach(containerId);
     if (found?.Config.OpenStdin !== true)
       throw new MesoError('NOT_FOUND', `the container ${containerId} has no streams to attach to`);
@@ -100,7 +100,7 @@ export class ContainerAccess {
   }
 
   /** Releases the streams and port connections of a container that has exited. */
-  async leave(name: string, found: Seen): Promise<void> {
+  async leave(name: string, found: InspectedContainer): Promise<void> {
     const streams = this.#streams.get(name);
     this.#streams.delete(name);
     if (found !== undefined) await this.#ports.forget(found.Id);

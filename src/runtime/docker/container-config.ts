@@ -9,19 +9,19 @@ import type { ContainerSpec } from '../containerizer.js';
 import { hostNames } from '../network/host-names.js';
 import { newResources } from './container-resources.js';
 import { ulimitsOf } from './container-ulimits.js';
-import { volumeMembers } from './container-volumes.js';
+import { dockerVolumeFields } from './container-volumes.js';
 import type { EngineContainerConfig } from './engine/engine.js';
-import type { Members } from './flags.js';
+import type { DockerFields } from './flags.js';
 import { findNetwork, isUserNetwork, sharesNetwork } from './network-mode.js';
 import { withParameters } from './parameters.js';
-import { portMembers } from './published-ports.js';
+import { dockerPortFields } from './published-ports.js';
 
 /** The container label that identifies the owning agent by its state directory. */
 export const AGENT_LABEL = 'mesoctl.agent';
 const TASK_LABEL = 'mesoctl.task';
 const NAME_PREFIX = 'mesos-';
 /** The OOM score adjustment that makes the kernel kill a container first. */
-const EXPENDABLE = 1000;
+const MAX_OOM_SCORE_ADJ = 1000;
 
 /**
  * Docker's log only buffers output until the agent copies it to the sandbox. The driver is fixed because some drivers
@@ -65,7 +65,7 @@ export function containerConfig(spec: ContainerSpec, options: ContainerConfigOpt
   const { parameters = [] } = docker;
   const { MESOS_TASK_ID: taskId } = spec.environment;
   const network = findNetwork(containerInfo);
-  const { PortBindings, ExposedPorts } = portMembers(containerInfo, network);
+  const { PortBindings, ExposedPorts } = dockerPortFields(containerInfo, network);
   const { Endpoint, Labels, ...config } = withParameters(
     {
       Image: docker.image,
@@ -85,21 +85,21 @@ export function containerConfig(spec: ContainerSpec, options: ContainerConfigOpt
         PortBindings,
         Privileged: docker.privileged,
         VolumeDriver: docker.volume_driver,
-        ...volumeMembers(spec, options.secretFiles),
+        ...dockerVolumeFields(spec, options.secretFiles),
         ...newResources(spec, options.enableCfs),
         PidsLimit: options.pidsLimit,
-        OomScoreAdj: spec.requests.lent?.includes('mem') === true ? EXPENDABLE : undefined,
+        OomScoreAdj: spec.requests.lent?.includes('mem') === true ? MAX_OOM_SCORE_ADJ : undefined,
         Ulimits: ulimitsOf(containerInfo.rlimit_info),
-        LogConfig: parameters.some(isOfLogs) ? undefined : LOG_CONFIG,
+        LogConfig: parameters.some(isLogParameter) ? undefined : LOG_CONFIG,
       },
       // Only user-defined networks support aliases.
       ...(isUserNetwork(network) ? { Endpoint: { Aliases: hostNames(spec.names ?? []) } } : {}),
     },
     parameters,
   );
-  const whole: Members = {
+  const whole: DockerFields = {
     ...config,
-    Labels: { ...(Labels as Members), [AGENT_LABEL]: options.runtimeDir },
+    Labels: { ...(Labels as DockerFields), [AGENT_LABEL]: options.runtimeDir },
     NetworkingConfig: Endpoint === undefined ? undefined : { EndpointsConfig: { [network]: Endpoint } },
   };
   // Docker validates the fields that parameters add.
@@ -107,7 +107,7 @@ export function containerConfig(spec: ContainerSpec, options: ContainerConfigOpt
 }
 
 /** Returns a rejection if `containerInfo` cannot be translated into a Docker request. */
-export function findConfigFault(containerInfo: mesos.ContainerInfo): Rejection | undefined {
+export function validateDockerConfig(containerInfo: mesos.ContainerInfo): Rejection | undefined {
   const size = { requests: { cpus: 0, memMb: 0, diskMb: 0 }, limits: {} };
   const spec = { containerId: '', argv: [], environment: {}, sandboxDir: '/', ...size, containerInfo };
   const secretFiles = new Map(containerInfo.volumes?.map((volume) => [volume, '/']));
@@ -121,7 +121,7 @@ export function findConfigFault(containerInfo: mesos.ContainerInfo): Rejection |
 }
 
 /** Whether a parameter configures logging, which disables the default log configuration. */
-function isOfLogs({ key }: mesos.Parameter): boolean {
+function isLogParameter({ key }: mesos.Parameter): boolean {
   return key === 'log-driver' || key === 'log-opt';
 }
 

@@ -5,7 +5,7 @@ import type { EngineResources } from './engine/engine.js';
 
 const SHARES_PER_CPU = 1024;
 /** CPU shares per revocable CPU. */
-const SHARES_PER_LENT_CPU = 10;
+const SHARES_PER_REVOCABLE_CPU = 10;
 const MIN_SHARES = 2;
 const MAX_SHARES = 262_144;
 const PERIOD_US = 100_000;
@@ -43,7 +43,7 @@ export function loweredMemory(size: Size, currentBytes: number): ReturnType<type
 
 function shareOf({ limits, requests }: Size, enableCfs: boolean): EngineResources {
   const cpus = limits.cpus ?? (enableCfs ? requests.cpus : Number.POSITIVE_INFINITY);
-  const perCpu = requests.lent?.includes('cpus') === true ? SHARES_PER_LENT_CPU : SHARES_PER_CPU;
+  const perCpu = requests.lent?.includes('cpus') === true ? SHARES_PER_REVOCABLE_CPU : SHARES_PER_CPU;
   return {
     CpuShares: Math.min(MAX_SHARES, Math.max(MIN_SHARES, Math.floor(perCpu * requests.cpus))),
     ...(Number.isFinite(cpus)

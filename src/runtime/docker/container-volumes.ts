@@ -15,24 +15,24 @@ interface VolumeMembers {
 }
 
 /** Returns the container's binds and mounts. `secretFiles` maps secret volumes to their files. Throws LAUNCH_FAILED. */
-export function volumeMembers(
+export function dockerVolumeFields(
   spec: ContainerSpec,
   secretFiles: ReadonlyMap<mesos.Volume, string> = new Map(),
 ): VolumeMembers {
-  const asked = (spec.containerInfo?.volumes ?? []).map(
+  const requested = (spec.containerInfo?.volumes ?? []).map(
     (volume) => bindOf(spec, volume) ?? mountOf(spec, volume, secretFiles),
   );
   const sandbox: EngineMount = { Type: 'bind', Source: spec.sandboxDir, Target: SANDBOX_IN_ROOT };
   return {
-    Binds: asked.filter((one) => typeof one === 'string'),
-    Mounts: [sandbox, ...(spec.volumes ?? []).map(mountDirectory), ...asked.filter((one) => typeof one === 'object')],
+    Binds: requested.filter((one) => typeof one === 'string'),
+    Mounts: [sandbox, ...(spec.volumes ?? []).map(mountDirectory), ...requested.filter((one) => typeof one === 'object')],
   };
 }
 
 /** Returns the volumes whose directories the agent must create first, because Docker would not set their owner. */
 export function directoriesToMake(spec: ContainerSpec): readonly ContainerVolume[] {
-  const asked = (spec.containerInfo?.volumes ?? []).flatMap((volume) => findDirectory(spec, volume) ?? []);
-  return [...(spec.volumes ?? []), ...asked];
+  const requested = (spec.containerInfo?.volumes ?? []).flatMap((volume) => findDirectory(spec, volume) ?? []);
+  return [...(spec.volumes ?? []), ...requested];
 }
 
 /**

@@ -15,14 +15,14 @@ import type { ContainerSpec, ContainerTermination } from '../containerizer.js';
 import { sendSignal } from '../process/send-signal.js';
 import { killedTermination } from '../termination.js';
 import { containerName } from './container-config.js';
-import type { Engine, EngineContainer, EngineContainerConfig } from './engine/engine.js';
-import { type EngineAbsence, isAway, patienceOf } from './engine-absence.js';
+import type { DockerEngine, EngineContainer, EngineContainerConfig } from './engine/engine.js';
+import { type DockerReconnector, isDockerUnavailable, dockerTimeout } from './engine-absence.js';
 import {
-  type FirstProcess,
-  findFirstProcess,
+  type InitProcess,
+  findInitProcess,
   isRunning,
-  keepFirstProcess,
-  recallFirstProcess,
+  saveInitProcess,
+  loadInitProcess,
 } from './first-process.js';
 import { ContainerOutput } from './output/container-output.js';
 import { flagIncompleteOutput, hasAttachedClient } from './output/streamed-output.js';
@@ -30,9 +30,9 @@ import { signalNumberOf } from './signal-number.js';
 import { ProgramConnection } from './streams/program-connection.js';
 import { terminationOf } from './termination.js';
 
-export interface DockerContainerSurroundings {
-  readonly engine: Engine;
-  readonly absence: EngineAbsence;
+export interface DockerContainerDeps {
+  readonly engine: DockerEngine;
+  readonly absence: DockerReconnector;
   /** Aborted when the agent shuts down. Containers keep running. */
   readonly closing: AbortSignal;
   /** An existing directory for container state files. It survives agent restarts and reboots. */
@@ -50,19 +50,19 @@ export interface DockerContainerSurroundings {
 type Known = Pick<ContainerSpec, 'containerId' | 'containerInfo' | 'sandboxDir'>;
 
 /** Timeout for starting a container. It allows for a restart of Docker. */
-const START_PATIENCE_MS = 60_000;
+const START_TIMEOUT_MS = 60_000;
 /** How long to wait for output after a container exits. Docker is slow to deliver a burst of logs. */
-const OUTPUT_PATIENCE_MS = 120_000;
+const OUTPUT_TIMEOUT_MS = 120_000;
 /** How long to wait for output after a container was killed. */
-const KILLED_OUTPUT_PATIENCE_MS = 10_000;
+const KILLED_OUTPUT_TIMEOUT_MS = 10_000;
 /** How long to wait for Docker before signalling the init process directly. */
-const SIGNAL_PATIENCE_MS = 10_000;
+const SIGNAL_TIMEOUT_MS = 10_000;
 /** How long to wait for Docker to return and report the exit status after the init process is gone. */
-const END_PATIENCE_MS = 300_000;
+const EXIT_STATUS_TIMEOUT_MS = 300_000;
 /** Delay before retrying a query or removal that Docker rejected. */
 const REFUSAL_PAUSE_MS = 5_000;
 const MAX_REMOVALS = 10;
-const LOOK_INTERVAL_MS = 2_500;
+const POLL_INTERVAL_MS = 2_500;
 /**
  * Consecutive polls without the init process before Docker is considered hung. Docker needs a moment to report an exit.
  */
@@ -79,11 +79,11 @@ export class DockerContainer {
   resources: Pick<ContainerSpec, 'requests' | 'limits'> | undefined;
   /** The last inspection result. */
   found: EngineContainer | undefined;
-  readonly #surroundings: DockerContainerSurroundings;
+  readonly #deps: DockerContainerDeps;
   /** Aborted when the container is killed. */
   readonly #killing = new AbortController();
   #output: ContainerOutput | undefined;
-  #process: FirstProcess | undefined;
+  #process: InitProcess | undefined;
   #goneAtMs: number | undefined;
   #isElsewhere = false;
   #isLaunching = false;
@@ -91,14 +91,14 @@ export class DockerContainer {
   constructor(
     { containerId, containerInfo, sandboxDir }: Known,
     resources: DockerContainer['resources'],
-    surroundings: DockerContainerSurroundings,
+    deps: DockerContainerDeps,
   ) {
     this.containerId = containerId;
     this.containerInfo = containerInfo;
     this.sandboxDir = sandboxDir;
     this.name = containerName(containerId);
     this.resources = resources;
-    this.#surroundings = surroundings;
+    this.#deps = deps;
   }
 
   /** Throws LAUNCH_FAILED if the container was destroyed during its launch. */
@@ -108,7 +108,7 @@ export class DockerContainer {
   }
 
   async create(config: EngineContainerConfig): Promise<void> {
-    const { engine, logger, warnings } = this.#surroundings;
+    const { engine, logger, warnings } = this.#deps;
     this.#isLaunching = true;
     const { Warnings } = await engine.create(this.name, config);
     for (const warning of Warnings) {
@@ -125,13 +125,13 @@ export class DockerContainer {
    * exited.
    */
   async start(): Promise<EngineContainer> {
-    const { absence, closing, engine } = this.#surroundings;
-    const signal = AbortSignal.any([this.#killing.signal, closing, patienceOf(START_PATIENCE_MS)]);
+    const { absence, closing, engine } = this.#deps;
+    const signal = AbortSignal.any([this.#killing.signal, closing, dockerTimeout(START_TIMEOUT_MS)]);
     for (;;) {
       await engine.start(this.name).catch((error: unknown) => {
-        if (!isAway(error)) throw error;
+        if (!isDockerUnavailable(error)) throw error;
       });
-      const found = await absence.untilAnswered(() => engine.findContainer(this.name), signal);
+      const found = await absence.retryWhileUnavailable(() => engine.findContainer(this.name), signal);
       if (found === undefined) throw new MesoError('LAUNCH_FAILED', 'somebody removed the container from the engine');
       this.found = found;
       if (found.State.Status === 'created') continue;
@@ -142,15 +142,15 @@ export class DockerContainer {
 
   /**
    * Recovers the container after an agent restart. Returns a termination if it never started or its outcome is unknown,
-   * and undefined if it runs or its exit will be reported later. If Docker does not respond before `patience` aborts,
+   * and undefined if it runs or its exit will be reported later. If Docker does not respond before `timeout` aborts,
    * the container is assumed to run.
    */
-  async recover(patience: AbortSignal): Promise<ContainerTermination | undefined> {
-    const { absence, bootId, clock, logger } = this.#surroundings;
+  async recover(timeout: AbortSignal): Promise<ContainerTermination | undefined> {
+    const { absence, bootId, clock, logger } = this.#deps;
     const { containerId } = this;
-    this.#process = await recallFirstProcess(this.#processPath);
+    this.#process = await loadInitProcess(this.#processPath);
     try {
-      this.found = await absence.untilAnswered(() => this.#find(patience), patience);
+      this.found = await absence.retryWhileUnavailable(() => this.#find(timeout), timeout);
     } catch (error) {
       logger.warn({ containerId, reason: messageOf(error) }, 'nobody knows yet what became of a container');
       return undefined;
@@ -171,7 +171,7 @@ export class DockerContainer {
    * shutdown.
    */
   async end(): Promise<ContainerTermination> {
-    const { clock, closing } = this.#surroundings;
+    const { clock, closing } = this.#deps;
     this.#isLaunching = false;
     await this.#beginOutput();
     const wasSeen = await this.#awaitEnd();
@@ -199,7 +199,7 @@ export class DockerContainer {
   async remove(): Promise<void> {
     // After a failed launch, an attach connection stays open until the container is removed.
     await (this.#isLaunching ? this.#output?.close() : this.#output?.finished);
-    await removeContainer(this.#reference, this.#surroundings);
+    await removeContainer(this.#reference, this.#deps);
     await Promise.all([this.#recordPath, this.#processPath].map((path) => rm(path, { force: true })));
   }
 
@@ -214,7 +214,7 @@ export class DockerContainer {
   }
 
   get #recordPath(): string {
-    return `${this.#surroundings.recordDir}/${this.containerId}`;
+    return `${this.#deps.recordDir}/${this.containerId}`;
   }
 
   get #processPath(): string {
@@ -223,33 +223,33 @@ export class DockerContainer {
 
   /** Signals the init process through Docker, or directly if Docker is unavailable. */
   async #send(signal: number | string): Promise<void> {
-    const { bootId, engine } = this.#surroundings;
+    const { bootId, engine } = this.#deps;
     const first = this.#process;
     try {
       if (this.#isElsewhere) throw new MesoError('ENGINE_AWAY', 'another Docker engine has the container');
-      await engine.signal(this.#reference, signal, first && patienceOf(SIGNAL_PATIENCE_MS));
+      await engine.signal(this.#reference, signal, first && dockerTimeout(SIGNAL_TIMEOUT_MS));
     } catch (error) {
       const signalNumber = signalNumberOf(signal);
-      if (!isAway(error) || first === undefined || signalNumber === undefined) throw error;
+      if (!isDockerUnavailable(error) || first === undefined || signalNumber === undefined) throw error;
       if (await isRunning(first, bootId)) sendSignal(first.pid, signalNumber);
     }
   }
 
   async #awaitOutput(): Promise<void> {
-    const { closing } = this.#surroundings;
+    const { closing } = this.#deps;
     const killed = this.#killing.signal;
     this.#output?.onExited();
     const finished = this.#output?.finished.then(() => true);
     const wait = (ms: number, signal: AbortSignal) =>
       Promise.race([finished, delay(ms, false, { signal, ref: false }).catch(() => false)]);
-    let isComplete = await wait(OUTPUT_PATIENCE_MS, AbortSignal.any([closing, killed]));
-    if (killed.aborted) isComplete = await wait(KILLED_OUTPUT_PATIENCE_MS, closing);
+    let isComplete = await wait(OUTPUT_TIMEOUT_MS, AbortSignal.any([closing, killed]));
+    if (killed.aborted) isComplete = await wait(KILLED_OUTPUT_TIMEOUT_MS, closing);
     if (isComplete === false && !closing.aborted) await flagIncompleteOutput(this.sandboxDir);
   }
 
   /** Inspects the container. Throws ENGINE_AWAY if it still runs but belongs to a different Docker daemon. */
   async #find(signal?: AbortSignal): Promise<EngineContainer | undefined> {
-    const { bootId, engine } = this.#surroundings;
+    const { bootId, engine } = this.#deps;
     const found = await engine.findContainer(this.#reference, signal);
     this.#isElsewhere = found === undefined && this.#process !== undefined && (await isRunning(this.#process, bootId));
     if (this.#isElsewhere)
@@ -261,15 +261,15 @@ export class DockerContainer {
   }
 
   async #noteProcess(found: EngineContainer): Promise<void> {
-    const process = await findFirstProcess(found, this.#surroundings.bootId);
+    const process = await findInitProcess(found, this.#deps.bootId);
     if (process === undefined) return;
     this.#process = process;
     this.#goneAtMs = undefined;
-    await keepFirstProcess(this.#processPath, process);
+    await saveInitProcess(this.#processPath, process);
   }
 
   async #beginOutput(connection?: ProgramConnection): Promise<void> {
-    const { bootId, closing, engine, logger, maxLogFiles, maxLogSizeBytes } = this.#surroundings;
+    const { bootId, closing, engine, logger, maxLogFiles, maxLogSizeBytes } = this.#deps;
     const owner = await stat(this.sandboxDir).catch(() => undefined);
     if (closing.aborted) return connection?.close();
     this.#output ??= new ContainerOutput({
@@ -289,17 +289,17 @@ export class DockerContainer {
 
   /** Waits for the container to exit. Returns false if Docker never came back to report the exit status. */
   async #awaitEnd(): Promise<boolean> {
-    const { closing, logger } = this.#surroundings;
+    const { closing, logger } = this.#deps;
     for (;;) {
       try {
         // The container has not been inspected yet if Docker was unavailable when the agent started.
-        if (this.found === undefined) await this.#look();
-        do await this.#ask((engine) => this.#waitForEnd(engine));
-        while (await this.#look());
+        if (this.found === undefined) await this.#refresh();
+        do await this.#withRetry((engine) => this.#waitForEnd(engine));
+        while (await this.#refresh());
         return true;
       } catch (error) {
         closing.throwIfAborted();
-        if (isAway(error)) return false;
+        if (isDockerUnavailable(error)) return false;
         logger.warn(
           { containerId: this.containerId, reason: messageOf(error) },
           'the Docker engine does not tell of a container',
@@ -310,18 +310,18 @@ export class DockerContainer {
   }
 
   /** Waits for Docker to report the exit. If the process is gone and Docker stays silent, throws ENGINE_AWAY. */
-  async #waitForEnd(engine: Engine): Promise<void> {
+  async #waitForEnd(engine: DockerEngine): Promise<void> {
     const silence = new AbortController();
     let unseen = 0;
-    const look = async () => {
-      const isSeen = this.#process === undefined || (await isRunning(this.#process, this.#surroundings.bootId));
+    const poll = async () => {
+      const isSeen = this.#process === undefined || (await isRunning(this.#process, this.#deps.bootId));
       unseen = isSeen ? 0 : unseen + 1;
       if (unseen === MAX_UNSEEN)
         silence.abort(new MesoError('ENGINE_AWAY', 'the Docker engine does not tell that a container has ended'));
     };
-    const timer = setInterval(() => void look(), LOOK_INTERVAL_MS).unref();
+    const timer = setInterval(() => void poll(), POLL_INTERVAL_MS).unref();
     try {
-      await engine.waitForEnd(this.#reference, AbortSignal.any([this.#surroundings.closing, silence.signal]));
+      await engine.waitForEnd(this.#reference, AbortSignal.any([this.#deps.closing, silence.signal]));
     } catch (error) {
       if (!silence.signal.aborted) this.#output?.onDisconnected();
       throw error;
@@ -331,41 +331,41 @@ export class DockerContainer {
   }
 
   /** Refreshes the container's state and returns whether it is running. */
-  async #look(): Promise<boolean> {
-    this.found = await this.#ask(() => this.#find());
+  async #refresh(): Promise<boolean> {
+    this.found = await this.#withRetry(() => this.#find());
     if (this.found?.State.Running !== true) return false;
     // The init process changes if the container was restarted externally.
     await this.#noteProcess(this.found);
     return true;
   }
 
-  #ask<T>(question: (engine: Engine) => Promise<T>): Promise<T> {
-    const { absence, closing, engine } = this.#surroundings;
-    return absence.untilAnswered(
-      () => question(engine),
+  #withRetry<T>(request: (engine: DockerEngine) => Promise<T>): Promise<T> {
+    const { absence, closing, engine } = this.#deps;
+    return absence.retryWhileUnavailable(
+      () => request(engine),
       closing,
       () => this.#isLost(),
     );
   }
 
   async #isLost(): Promise<boolean> {
-    const { bootId, clock } = this.#surroundings;
+    const { bootId, clock } = this.#deps;
     if (this.#process === undefined) return false;
     if (await isRunning(this.#process, bootId)) return false;
     const nowMs = clock.now().monotonicMs;
     this.#goneAtMs ??= nowMs;
-    return this.#killing.signal.aborted || nowMs - this.#goneAtMs > END_PATIENCE_MS;
+    return this.#killing.signal.aborted || nowMs - this.#goneAtMs > EXIT_STATUS_TIMEOUT_MS;
   }
 }
 
 /** Removes a container, with retries. If Docker keeps refusing, the container is left for the next agent start. */
 export async function removeContainer(
   name: string,
-  { absence, closing, engine, logger }: Pick<DockerContainerSurroundings, 'absence' | 'closing' | 'engine' | 'logger'>,
+  { absence, closing, engine, logger }: Pick<DockerContainerDeps, 'absence' | 'closing' | 'engine' | 'logger'>,
 ): Promise<void> {
   for (let tries = 1; ; tries++) {
     try {
-      return await absence.untilAnswered(() => engine.remove(name), closing);
+      return await absence.retryWhileUnavailable(() => engine.remove(name), closing);
     } catch (error) {
       if (closing.aborted) return;
       if (tries === MAX_REMOVALS) {

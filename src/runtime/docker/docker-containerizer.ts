@@ -15,10 +15,10 @@ import { MesoError, messageOf } from '../../base/error.js';
 import type { Address } from '../../net/address.js';
 import type { LabelledCause } from '../../wire/failure-cause.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { memoryRefusal } from '../cgroups/memory.js';
+import { memoryInUseError } from '../cgroups/memory.js';
 import { isContainerId } from '../cgroups/root.js';
 import type {
-  ContainerAbilities,
+  ContainerFeatures,
   ContainerCheckpoint,
   ContainerizerEvents,
   ContainerProcess,
@@ -33,14 +33,14 @@ import type {
 import type { OtherContainerizer } from '../containerizers.js';
 import { limitStatistics } from '../limit-statistics.js';
 import type { ContainerStreams } from '../streams/container-streams.js';
-import { closeVolumes } from '../volumes/ids-in-volumes.js';
+import { restrictVolumeAccess } from '../volumes/ids-in-volumes.js';
 import { SecretFiles } from '../volumes/secret-files.js';
 import { ContainerAccess } from './container-access.js';
 import { AGENT_LABEL, containerConfig, containerIdOf } from './container-config.js';
 import { changedResources, loweredMemory } from './container-resources.js';
-import { DockerContainer, type DockerContainerSurroundings, removeContainer } from './docker-container.js';
+import { DockerContainer, type DockerContainerDeps, removeContainer } from './docker-container.js';
 import type { EngineContainer } from './engine/engine.js';
-import { EngineAbsence, isAway, patienceOf } from './engine-absence.js';
+import { DockerReconnector, isDockerUnavailable, dockerTimeout } from './engine-absence.js';
 import { engineCheckpoint } from './engine-checkpoint.js';
 import { makeLaunchFiles } from './launch-files.js';
 import { networkInfosOf } from './network-infos.js';
@@ -48,7 +48,7 @@ import { populateVolumes } from './populate-volumes.js';
 import { isAtPidsLimit, memoryInUseOf, statisticsOf } from './statistics.js';
 
 export interface DockerContainerizerOptions
-  extends Omit<DockerContainerSurroundings, 'absence' | 'closing' | 'warnings'> {
+  extends Omit<DockerContainerDeps, 'absence' | 'closing' | 'warnings'> {
   /** Identifies this agent in container labels. It is unique and stable across restarts. */
   readonly agentDir: string;
   readonly enableCfs: boolean;
@@ -59,21 +59,21 @@ export interface DockerContainerizerOptions
 }
 
 /** How long recovery waits for Docker. After that, container states are reported asynchronously. */
-const RECOVERY_PATIENCE_MS = 3_000;
+const RECOVERY_TIMEOUT_MS = 3_000;
 /**
  * Timeout for statistics. It is short because callers collect them for all containers of all containerizers at once.
  */
-const USAGE_PATIENCE_MS = 3_000;
+const USAGE_TIMEOUT_MS = 3_000;
 /**
  * Delay before removing a container that recovery found terminated, in case the agent crashes before it checkpoints
  * that.
  */
-const KEPT_MS = 10_000;
+const REMOVAL_DELAY_MS = 10_000;
 const SIGKILL = 9;
 
 export class DockerContainerizer implements OtherContainerizer {
   readonly #options: DockerContainerizerOptions;
-  readonly #surroundings: DockerContainerSurroundings;
+  readonly #deps: DockerContainerDeps;
   /** Containers by id, from launch until their termination is reported. */
   readonly #containers = new Map<string, DockerContainer>();
   readonly #closing = new AbortController();
@@ -85,9 +85,9 @@ export class DockerContainerizer implements OtherContainerizer {
     this.#options = options;
     // Every container listens on this signal.
     setMaxListeners(0, this.#closing.signal);
-    this.#surroundings = {
+    this.#deps = {
       ...options,
-      absence: new EngineAbsence(options.logger),
+      absence: new DockerReconnector(options.logger),
       closing: this.#closing.signal,
       warnings: new Set(),
     };
@@ -95,7 +95,7 @@ export class DockerContainerizer implements OtherContainerizer {
     this.#access = new ContainerAccess(options);
   }
 
-  abilitiesFor(): ContainerAbilities {
+  abilitiesFor(): ContainerFeatures {
     return { isolation: [] };
   }
 
@@ -113,7 +113,7 @@ export class DockerContainerizer implements OtherContainerizer {
       throw new MesoError('LAUNCH_FAILED', 'Nested containers are not supported in a Docker container');
     if (this.#containers.has(containerId))
       throw new MesoError('LAUNCH_FAILED', `the container ${containerId} exists already`);
-    const container = new DockerContainer(spec, spec, this.#surroundings);
+    const container = new DockerContainer(spec, spec, this.#deps);
     this.#containers.set(containerId, container);
     try {
       // A running container keeps the secret files alive through its mounts.
@@ -130,10 +130,10 @@ export class DockerContainerizer implements OtherContainerizer {
   async recover(
     checkpoints: readonly KnownContainer[],
   ): Promise<readonly (RecoveredContainer & { readonly containerId: string })[]> {
-    const patience = AbortSignal.any([this.#closing.signal, patienceOf(RECOVERY_PATIENCE_MS)]);
-    const containers = checkpoints.map((known) => new DockerContainer(known, known.resources, this.#surroundings));
+    const timeout = AbortSignal.any([this.#closing.signal, dockerTimeout(RECOVERY_TIMEOUT_MS)]);
+    const containers = checkpoints.map((known) => new DockerContainer(known, known.resources, this.#deps));
     for (const container of containers) this.#containers.set(container.containerId, container);
-    const recovered = await Promise.all(containers.map((container) => this.#recoverOne(container, patience)));
+    const recovered = await Promise.all(containers.map((container) => this.#recoverOne(container, timeout)));
     await this.#access.recover(this.#running());
     void this.#removeOrphans();
     await this.#removeRecords();
@@ -177,7 +177,7 @@ export class DockerContainerizer implements OtherContainerizer {
     if (lowered !== undefined) {
       // Docker would accept a limit below the current usage, and the kernel would kill the container.
       const usedBytes = memoryInUseOf(await engine.stats(found.Id));
-      if (usedBytes > lowered.Memory) throw memoryRefusal(usedBytes, lowered.Memory);
+      if (usedBytes > lowered.Memory) throw memoryInUseError(usedBytes, lowered.Memory);
       if (!isTrial) await engine.update(found.Id, lowered);
     }
     if (!isTrial) await this.update(containerId, size);
@@ -203,7 +203,7 @@ export class DockerContainerizer implements OtherContainerizer {
     if (container?.found === undefined) return undefined;
     const { clock, enableCfs, engine } = this.#options;
     const { name, resources } = container;
-    const measured = await engine.stats(name, patienceOf(USAGE_PATIENCE_MS)).then(statisticsOf, () => ({}));
+    const measured = await engine.stats(name, dockerTimeout(USAGE_TIMEOUT_MS)).then(statisticsOf, () => ({}));
     const allowed = resources && limitStatistics(resources, { isCpuRequestHard: enableCfs, machine: this.#machine });
     return { timestamp: clock.now().unixMs / 1000, ...measured, ...allowed };
   }
@@ -223,9 +223,9 @@ export class DockerContainerizer implements OtherContainerizer {
   async diagnose(containerId: string): Promise<LabelledCause | undefined> {
     const container = this.#containers.get(containerId);
     if (container === undefined) return undefined;
-    return await this.#options.engine.stats(container.name, patienceOf(USAGE_PATIENCE_MS)).then(
+    return await this.#options.engine.stats(container.name, dockerTimeout(USAGE_TIMEOUT_MS)).then(
       (stats) => (isAtPidsLimit(stats) ? 'pids-limit' : undefined),
-      (error: unknown) => (isAway(error) ? 'docker-engine' : undefined),
+      (error: unknown) => (isDockerUnavailable(error) ? 'docker-engine' : undefined),
     );
   }
 
@@ -251,7 +251,7 @@ export class DockerContainerizer implements OtherContainerizer {
     if (spec.docker !== undefined) {
       // The mode that a volume takes from the image may admit any user of the host.
       const directories = (spec.volumes ?? []).map(({ source }) => source);
-      await closeVolumes(directories, this.#options.usesVolumeLinks);
+      await restrictVolumeAccess(directories, this.#options.usesVolumeLinks);
       await populateVolumes(this.#options.engine, spec, config);
     }
     await container.create(config);
@@ -278,16 +278,16 @@ export class DockerContainerizer implements OtherContainerizer {
 
   async #recoverOne(
     container: DockerContainer,
-    patience: AbortSignal,
+    timeout: AbortSignal,
   ): Promise<RecoveredContainer & { readonly containerId: string }> {
     const { containerId } = container;
-    const termination = await container.recover(patience);
+    const termination = await container.recover(timeout);
     if (termination === undefined) {
       this.#follow(container);
       return { containerId, state: 'running', process: processOf(container) };
     }
     // If the agent stops first, its next start recovers the container or removes it as an orphan.
-    const isOver = delay(KEPT_MS, undefined, { signal: this.#closing.signal, ref: false });
+    const isOver = delay(REMOVAL_DELAY_MS, undefined, { signal: this.#closing.signal, ref: false });
     isOver.then(
       () => this.#forget(container),
       () => undefined,
@@ -298,8 +298,8 @@ export class DockerContainerizer implements OtherContainerizer {
   /** Waits for the container to exit, reports the termination and removes the container. */
   #follow(container: DockerContainer): void {
     const { events, logger } = this.#options;
-    const told = container.end().then((termination) => events.onTerminated(termination));
-    told.then(
+    const reported = container.end().then((termination) => events.onTerminated(termination));
+    reported.then(
       () => this.#forget(container),
       (error: unknown) => {
         const { containerId } = container;
@@ -338,13 +338,13 @@ export class DockerContainerizer implements OtherContainerizer {
   /** Removes this agent's containers that are not in its checkpoint. */
   async #removeOrphans(): Promise<void> {
     const { agentDir, engine, logger } = this.#options;
-    const { absence, closing } = this.#surroundings;
+    const { absence, closing } = this.#deps;
     try {
-      const own = await absence.untilAnswered(() => engine.listContainers(`${AGENT_LABEL}=${agentDir}`), closing);
+      const own = await absence.retryWhileUnavailable(() => engine.listContainers(`${AGENT_LABEL}=${agentDir}`), closing);
       const isKnown = (name: string) => this.#containers.has(containerIdOf(name) ?? '');
       // A linked container also has its link aliases as names.
       const orphans = own.flatMap(({ Id, Names }) => (Names.some(isKnown) ? [] : [Id]));
-      await Promise.all(orphans.map((id) => removeContainer(id, this.#surroundings)));
+      await Promise.all(orphans.map((id) => removeContainer(id, this.#deps)));
     } catch (error) {
       if (!closing.aborted) logger.warn({ reason: messageOf(error) }, 'old containers cannot be looked for');
     }

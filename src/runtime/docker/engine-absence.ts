@@ -7,7 +7,7 @@ import { formatSpan } from '../../base/text/format.js';
 const FIRST_PAUSE_MS = 100;
 const MAX_PAUSE_MS = 5_000;
 
-export class EngineAbsence {
+export class DockerReconnector {
   readonly #logger: Logger;
   #isAway = false;
 
@@ -16,29 +16,29 @@ export class EngineAbsence {
   }
 
   /**
-   * Calls `ask` with exponential backoff. ENGINE_AWAY is rethrown only when `signal` is aborted or `isOver` returns
+   * Calls `request` with exponential backoff. ENGINE_AWAY is rethrown only when `signal` is aborted or `isOver` returns
    * true.
    */
-  async untilAnswered<T>(
-    ask: () => Promise<T>,
+  async retryWhileUnavailable<T>(
+    request: () => Promise<T>,
     signal: AbortSignal,
     isOver: () => Promise<boolean> = () => Promise.resolve(false),
   ): Promise<T> {
     for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(MAX_PAUSE_MS, 2 * pauseMs)) {
       try {
-        const answer = await ask();
-        this.#tell(undefined);
+        const answer = await request();
+        this.#logAvailability(undefined);
         return answer;
       } catch (error) {
-        if (!isAway(error) || signal.aborted) throw error;
-        this.#tell(error);
+        if (!isDockerUnavailable(error) || signal.aborted) throw error;
+        this.#logAvailability(error);
         if (await isOver()) throw error;
       }
       await delay(pauseMs, undefined, { signal, ref: false }).catch(() => undefined);
     }
   }
 
-  #tell(why: MesoError | undefined): void {
+  #logAvailability(why: MesoError | undefined): void {
     const isAway = why !== undefined;
     if (isAway === this.#isAway) return;
     this.#isAway = isAway;
@@ -48,18 +48,18 @@ export class EngineAbsence {
 }
 
 /** Returns a signal that aborts with ENGINE_AWAY after `ms`, to limit the wait for a hung Docker daemon. */
-export function patienceOf(ms: number): AbortSignal {
-  const patience = new AbortController();
+export function dockerTimeout(ms: number): AbortSignal {
+  const controller = new AbortController();
   const reason = `the Docker engine says nothing for ${formatSpan(ms)}`;
-  setTimeout(() => patience.abort(new MesoError('ENGINE_AWAY', reason)), ms).unref();
-  return patience.signal;
+  setTimeout(() => controller.abort(new MesoError('ENGINE_AWAY', reason)), ms).unref();
+  return controller.signal;
 }
 
-export function isAway(error: unknown): error is MesoError {
+export function isDockerUnavailable(error: unknown): error is MesoError {
   return error instanceof MesoError && error.code === 'ENGINE_AWAY';
 }
 
 /** Returns whether the error, or one that it wraps, says that no Docker Engine answers. */
-export function isCausedByAbsence(error: unknown): boolean {
-  return isAway(error) || (error instanceof Error && isCausedByAbsence(error.cause));
+export function isCausedByDockerOutage(error: unknown): boolean {
+  return isDockerUnavailable(error) || (error instanceof Error && isCausedByDockerOutage(error.cause));
 }

@@ -1,8 +1,8 @@
 /** Checks that Docker responds and which limits it cannot enforce. Used at agent startup and by `mesoctl doctor`. */
 import { messageOf } from '../../base/error.js';
-import type { Engine } from './engine/engine.js';
+import type { DockerEngine } from './engine/engine.js';
 
-export interface EngineFinding {
+export interface DockerCheckResult {
   readonly state: 'ok' | 'warning' | 'missing';
   readonly found: string;
   readonly remedy?: string | undefined;
@@ -12,7 +12,7 @@ export interface EngineFinding {
 const NO_LIMIT = /\bNo (memory limit|cpu shares|cpu cfs quota|pids limit) support\b/i;
 
 /** Checks Docker's availability and cgroup support. Never throws. */
-export async function lookAtEngine(engine: Pick<Engine, 'info' | 'version'>): Promise<EngineFinding> {
+export async function checkDockerEngine(engine: Pick<DockerEngine, 'info' | 'version'>): Promise<DockerCheckResult> {
   try {
     const [{ Version }, { CgroupVersion, Warnings }] = await Promise.all([engine.version(), engine.info()]);
     const lacks = (Warnings ?? []).flatMap((warning) => NO_LIMIT.exec(warning)?.[1] ?? []);

@@ -9,10 +9,10 @@ import {
   serverAddressOf,
   splitBasic,
 } from '../provision/registry/docker-config.js';
-import { adviseOn } from '../provision/registry/refusal.js';
-import type { Engine, EngineCredentials, EnginePull } from './engine/engine.js';
+import { credentialsAdvice } from '../provision/registry/refusal.js';
+import type { DockerEngine, EngineCredentials, EnginePull } from './engine/engine.js';
 
-export interface EngineImageWish extends Pick<EnginePull, 'image' | 'onProgress'> {
+export interface DockerImageRequest extends Pick<EnginePull, 'image' | 'onProgress'> {
   /** Whether to pull even if the image is present, because the tag may have moved. */
   readonly isForced: boolean;
   readonly credentialSources: CredentialSources;
@@ -22,9 +22,9 @@ const HUB = 'docker.io';
 const REFUSED = /\b(access denied|unauthorized|authentication required|no basic auth credentials)\b/;
 
 /** Ensures that Docker has the image. Throws Docker's error, or IMAGE_FAILED with advice on credentials. */
-export async function provideEngineImage(
-  engine: Pick<Engine, 'findImage' | 'pull'>,
-  { credentialSources, image, isForced, onProgress }: EngineImageWish,
+export async function ensureDockerImage(
+  engine: Pick<DockerEngine, 'findImage' | 'pull'>,
+  { credentialSources, image, isForced, onProgress }: DockerImageRequest,
   signal: AbortSignal,
 ): Promise<void> {
   if (!isForced && (await engine.findImage(image, signal)) !== undefined) return;
@@ -37,7 +37,7 @@ export async function provideEngineImage(
   } catch (error) {
     if (!(error instanceof MesoError) || !REFUSED.test(error.message)) throw error;
     const missing = `give credentials for ${name}: among the files of the task as .docker/config.json, or to the agent by --docker-config`;
-    const advice = found === undefined ? missing : adviseOn({ credentials: found, name });
+    const advice = found === undefined ? missing : credentialsAdvice({ credentials: found, name });
     throw new MesoError('IMAGE_FAILED', error.message, { cause: error, suggestions: [advice] });
   }
 }

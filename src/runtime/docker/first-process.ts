@@ -6,35 +6,35 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { findProcess, isSameProcess } from '../process-tree.js';
 import type { EngineContainer } from './engine/engine.js';
 
-export interface FirstProcess {
+export interface InitProcess {
   readonly pid: number;
   readonly startTicks: number;
   readonly bootId: string;
 }
 
 /** Returns the init process, or undefined if it has exited or Docker uses another pid namespace. */
-export async function findFirstProcess(
+export async function findInitProcess(
   { Id, State: { Pid: pid } }: EngineContainer,
   bootId: string,
-): Promise<FirstProcess | undefined> {
+): Promise<InitProcess | undefined> {
   const cgroups = await readFile(`/proc/${pid}/cgroup`, 'utf8').catch(() => '');
   const stat = cgroups.includes(Id) ? await findProcess(pid) : undefined;
   return stat && { pid, startTicks: stat.startTicks, bootId };
 }
 
 /** Persists the init process. Errors are ignored: the record only matters if both the agent and Docker go down. */
-export async function keepFirstProcess(path: string, process: FirstProcess): Promise<void> {
+export async function saveInitProcess(path: string, process: InitProcess): Promise<void> {
   await writeFile(path, JSON.stringify(process), { mode: 0o600 }).catch(() => undefined);
 }
 
-export async function recallFirstProcess(path: string): Promise<FirstProcess | undefined> {
+export async function loadInitProcess(path: string): Promise<InitProcess | undefined> {
   try {
-    return JSON.parse(await readFile(path, 'utf8')) as FirstProcess;
+    return JSON.parse(await readFile(path, 'utf8')) as InitProcess;
   } catch {
     return undefined;
   }
 }
 
-export async function isRunning({ bootId, pid, startTicks }: FirstProcess, currentBootId: string): Promise<boolean> {
+export async function isRunning({ bootId, pid, startTicks }: InitProcess, currentBootId: string): Promise<boolean> {
   return bootId === currentBootId && (await isSameProcess(pid, startTicks));
 }

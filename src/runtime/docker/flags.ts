@@ -1,7 +1,7 @@
 /** Maps Docker CLI flags to fields of API objects. Flag tables are built with `one`, `list` and `map`. Pure. */
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 
-export type Members = Readonly<Record<string, unknown>>;
+export type DockerFields = Readonly<Record<string, unknown>>;
 export type Reader<T> = (text: string) => T | Rejection;
 
 export interface Flag {
@@ -31,30 +31,30 @@ export function map(path: string, read: Reader<object> = readPair): Flag {
 }
 
 /** Parses NAME=VALUE. A missing value becomes the empty string. */
-export function readPair(text: string): Members | Rejection {
+export function readPair(text: string): DockerFields | Rejection {
   const [, name = '', value = ''] = /^([^=]*)=?(.*)$/s.exec(text) ?? [];
   return name === '' ? reject('invalid', `"${text}" is not NAME=VALUE`) : { [name]: value };
 }
 
-export function withFlag(members: Members, { join, path, read }: Flag, text: string): Members | Rejection {
+export function withFlag(members: DockerFields, { join, path, read }: Flag, text: string): DockerFields | Rejection {
   const value = read(text);
   return isRejection(value) ? value : changeAt(members, path, (was) => join(was, value));
 }
 
 function changeAt(
-  members: Members,
+  members: DockerFields,
   [name = '', ...inner]: readonly string[],
   change: (was: unknown) => unknown,
-): Members {
+): DockerFields {
   const was = members[name];
-  return { ...members, [name]: inner.length === 0 ? change(was) : changeAt((was ?? {}) as Members, inner, change) };
+  return { ...members, [name]: inner.length === 0 ? change(was) : changeAt((was ?? {}) as DockerFields, inner, change) };
 }
 
 /**
  * Parses comma-separated options such as `type=tmpfs,target=/run,readonly`. An option that contains a comma is quoted.
  */
-export function readFields(text: string, flags: Flags, start: Members = {}): Members | Rejection {
-  let members: Members | Rejection = start;
+export function readFields(text: string, flags: Flags, start: DockerFields = {}): DockerFields | Rejection {
+  let members: DockerFields | Rejection = start;
   for (const [, quoted, plain = ''] of text.matchAll(/(?:^|,)(?:"((?:[^"]|"")*)"|([^,"]*))(?=,|$)/g)) {
     const [, key = '', value = 'true'] = /^([^=]*)(?:=(.*))?$/s.exec(quoted?.replaceAll('""', '"') ?? plain) ?? [];
     const flag = Object.hasOwn(flags, key) ? flags[key] : undefined;

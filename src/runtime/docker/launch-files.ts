@@ -2,7 +2,7 @@
 import { stat } from 'node:fs/promises';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { ContainerSpec } from '../containerizer.js';
-import { placeVolumes } from '../volumes/place-volumes.js';
+import { createMountPoints } from '../volumes/place-volumes.js';
 import type { SecretFiles } from '../volumes/secret-files.js';
 import { directoriesToMake } from './container-volumes.js';
 
@@ -17,6 +17,6 @@ export async function makeLaunchFiles(
   const { sandboxDir } = spec;
   // The files get the owner of the sandbox.
   const { gid, uid } = await stat(sandboxDir);
-  await placeVolumes({ sandboxDir, volumes: directoriesToMake(spec), mounts: true, owner: { uid, gid } });
+  await createMountPoints({ sandboxDir, volumes: directoriesToMake(spec), mounts: true, owner: { uid, gid } });
   return secrets.writeAll(spec, { uid, gid });
 }

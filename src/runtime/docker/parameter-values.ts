@@ -4,7 +4,7 @@ import { parseDuration } from '../../base/text/duration.js';
 import { parseSize } from '../../base/text/size.js';
 import type { Ulimit } from './container-ulimits.js';
 import type { EngineDevice } from './engine/engine.js';
-import { type Flags, list, type Members, map, one, type Reader, readFields } from './flags.js';
+import { type Flags, list, type DockerFields, map, one, type Reader, readFields } from './flags.js';
 
 const NS_PER_MS = 1e6;
 const MAX_PORT = 65_535;
@@ -49,7 +49,7 @@ export function readDevice(text: string): EngineDevice | Rejection {
 }
 
 /** Returns a parser for a per-device weight or rate, such as /dev/sda:500 or /dev/sda:1mb. */
-export function readOfDevice(member: 'Rate' | 'Weight', read: Reader<number> = readNumber): Reader<object> {
+export function deviceValueParser(member: 'Rate' | 'Weight', read: Reader<number> = readNumber): Reader<object> {
   return (text) => {
     const [, path, rest = ''] = /^(\/[^:]+):(.+)$/.exec(text) ?? [];
     if (path === undefined) return reject('invalid', `"${text}" is not DEVICE:NUMBER`);
@@ -67,7 +67,7 @@ export function readUlimit(text: string): Ulimit | Rejection {
 }
 
 /** Parses a port or range such as 80, 53/udp or 8000-8010. */
-export function readExposedPorts(text: string): Members | Rejection {
+export function readExposedPorts(text: string): DockerFields | Rejection {
   const [, first, last = first, protocol = 'tcp'] = /^(\d{1,5})(?:-(\d{1,5}))?(?:\/([a-z]+))?$/.exec(text) ?? [];
   const count = Number(last) - Number(first) + 1;
   if (!(count > 0 && Number(last) <= MAX_PORT)) return reject('invalid', `"${text}" is not a port or a range of them`);
@@ -75,7 +75,7 @@ export function readExposedPorts(text: string): Members | Rejection {
 }
 
 /** Parses a tmpfs mount such as /run or /run:rw,size=64m. */
-export function readTmpfs(text: string): Members {
+export function readTmpfs(text: string): DockerFields {
   const [, place = '', options = ''] = /^([^:]*):?(.*)$/s.exec(text) ?? [];
   return { [place]: options };
 }
@@ -113,13 +113,13 @@ const FLAGS_OF_MOUNT: Flags = {
 };
 
 /** Parses a mount such as type=bind,source=/srv,target=/srv,readonly. */
-export function readMount(text: string): Members | Rejection {
+export function readMount(text: string): DockerFields | Rejection {
   return readFields(text, FLAGS_OF_MOUNT, { Type: 'volume' });
 }
 
 /** Parses `bind-recursive`, which controls how submounts are treated. */
-function readRecursion(text: string): Members | Rejection {
-  const known: Readonly<Record<string, Members>> = {
+function readRecursion(text: string): DockerFields | Rejection {
+  const known: Readonly<Record<string, DockerFields>> = {
     enabled: {},
     disabled: { NonRecursive: true },
     writable: { ReadOnlyNonRecursive: true },
@@ -144,7 +144,7 @@ const FLAGS_OF_GPUS: Flags = {
 };
 
 /** Parses a `--gpus` value such as all, 2, "device=0,1" or capabilities=utility. */
-export function readGpus(text: string): Members | Rejection {
+export function readGpus(text: string): DockerFields | Rejection {
   const gpus = readFields(/^(all|\d+)(,|$)/.test(text) ? `count=${text}` : text, FLAGS_OF_GPUS);
   if (isRejection(gpus)) return gpus;
   return { ...(gpus.DeviceIDs === undefined ? { Count: 1 } : {}), Capabilities: [['gpu']], ...gpus };

@@ -6,7 +6,7 @@ import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { isRedundantParameter } from '../../wire/docker-parameters.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { type Flag, type Flags, list, type Members, map, one, withFlag } from './flags.js';
+import { type Flag, type Flags, list, type DockerFields, map, one, withFlag } from './flags.js';
 import {
   readBoolean,
   readBytes,
@@ -16,7 +16,7 @@ import {
   readMount,
   readNanoseconds,
   readNumber,
-  readOfDevice,
+  deviceValueParser,
   readSecurity,
   readSwap,
   readTmpfs,
@@ -32,7 +32,7 @@ const FLAGS: Flags = {
   'add-host': list('HostConfig.ExtraHosts'),
   annotation: map('HostConfig.Annotations'),
   'blkio-weight': one('HostConfig.BlkioWeight', readNumber),
-  'blkio-weight-device': list('HostConfig.BlkioWeightDevice', readOfDevice('Weight')),
+  'blkio-weight-device': list('HostConfig.BlkioWeightDevice', deviceValueParser('Weight')),
   'cap-add': list('HostConfig.CapAdd'),
   'cap-drop': list('HostConfig.CapDrop'),
   'cgroup-parent': one('HostConfig.CgroupParent'),
@@ -43,10 +43,10 @@ const FLAGS: Flags = {
   'cpuset-mems': one('HostConfig.CpusetMems'),
   device: list('HostConfig.Devices', readDevice),
   'device-cgroup-rule': list('HostConfig.DeviceCgroupRules'),
-  'device-read-bps': list('HostConfig.BlkioDeviceReadBps', readOfDevice('Rate', readBytes)),
-  'device-read-iops': list('HostConfig.BlkioDeviceReadIOps', readOfDevice('Rate')),
-  'device-write-bps': list('HostConfig.BlkioDeviceWriteBps', readOfDevice('Rate', readBytes)),
-  'device-write-iops': list('HostConfig.BlkioDeviceWriteIOps', readOfDevice('Rate')),
+  'device-read-bps': list('HostConfig.BlkioDeviceReadBps', deviceValueParser('Rate', readBytes)),
+  'device-read-iops': list('HostConfig.BlkioDeviceReadIOps', deviceValueParser('Rate')),
+  'device-write-bps': list('HostConfig.BlkioDeviceWriteBps', deviceValueParser('Rate', readBytes)),
+  'device-write-iops': list('HostConfig.BlkioDeviceWriteIOps', deviceValueParser('Rate')),
   dns: list('HostConfig.Dns'),
   'dns-opt': list('HostConfig.DnsOptions'),
   'dns-option': list('HostConfig.DnsOptions'),
@@ -105,14 +105,14 @@ const FLAGS: Flags = {
 };
 
 /** A `--volume` with only a container path creates an anonymous volume. */
-const OWN_VOLUME = map('Volumes', (place) => ({ [place]: {} }));
+const ANONYMOUS_VOLUME = map('Volumes', (place) => ({ [place]: {} }));
 /** A device that is named through the Container Device Interface (CDI). */
-const DESCRIBED_DEVICE = list('HostConfig.DeviceRequests', (name) => ({ Driver: 'cdi', DeviceIDs: [name] }));
+const CDI_DEVICE = list('HostConfig.DeviceRequests', (name) => ({ Driver: 'cdi', DeviceIDs: [name] }));
 /** The API expresses `systempaths=unconfined` as two empty lists. */
 const SYSTEM_PATHS = map('HostConfig', () => ({ MaskedPaths: [], ReadonlyPaths: [] }));
 
 /** Flags that network-mode.ts and published-ports.ts handle. */
-const OF_NETWORK: ReadonlySet<string> = new Set(['net', 'network', PUBLISH_PARAMETER]);
+const NETWORK_FLAGS: ReadonlySet<string> = new Set(['net', 'network', PUBLISH_PARAMETER]);
 
 const SIZE = 'say it by resources and limits of the task';
 const STREAMS = "the agent has the container's streams";
@@ -153,7 +153,7 @@ const REFUSED: Readonly<Record<string, string>> = {
 };
 
 /** Applies the parameters to `config` in order, like trailing command-line flags. Throws LAUNCH_FAILED. */
-export function withParameters(config: Members, parameters: readonly mesos.Parameter[]): Members {
+export function withParameters(config: DockerFields, parameters: readonly mesos.Parameter[]): DockerFields {
   return parameters
     .filter((parameter) => !isDone(parameter))
     .reduce((members, parameter) => {
@@ -164,13 +164,13 @@ export function withParameters(config: Members, parameters: readonly mesos.Param
 }
 
 function isDone(parameter: mesos.Parameter): boolean {
-  return OF_NETWORK.has(parameter.key) || isRedundantParameter(parameter);
+  return NETWORK_FLAGS.has(parameter.key) || isRedundantParameter(parameter);
 }
 
 function flagOf(parameter: mesos.Parameter): Flag {
   const { key, value } = parameter;
-  if (key === 'volume' && !value.includes(':')) return OWN_VOLUME;
-  if (key === 'device' && /^[^/]+\/[^/]+=/.test(value)) return DESCRIBED_DEVICE;
+  if (key === 'volume' && !value.includes(':')) return ANONYMOUS_VOLUME;
+  if (key === 'device' && /^[^/]+\/[^/]+=/.test(value)) return CDI_DEVICE;
   if (key === 'security-opt' && value === 'systempaths=unconfined') return SYSTEM_PATHS;
   const flag = Object.hasOwn(FLAGS, key) ? FLAGS[key] : undefined;
   if (flag !== undefined) return flag;

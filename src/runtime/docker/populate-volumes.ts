@@ -8,14 +8,14 @@ import { posix } from 'node:path';
 import { type ContainerSpec, SANDBOX_IN_ROOT } from '../containerizer.js';
 import { isBelow } from '../path-below.js';
 import { containerName } from './container-config.js';
-import type { Engine, EngineContainerConfig, EngineMount } from './engine/engine.js';
+import type { DockerEngine, EngineContainerConfig, EngineMount } from './engine/engine.js';
 
 /** The mode of a Docker volume whose path the image lacks. */
 const DEFAULT_MODE = 0o755;
 
 /** `config` is that of the task's container. Its labels let the next agent remove what a crash leaves here. */
 export async function populateVolumes(
-  engine: Pick<Engine, 'create' | 'remove'>,
+  engine: Pick<DockerEngine, 'create' | 'remove'>,
   { containerId, volumes = [] }: ContainerSpec,
   { HostConfig, Image, Labels }: EngineContainerConfig,
 ): Promise<void> {

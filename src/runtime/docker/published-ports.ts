@@ -3,7 +3,7 @@ import { MesoError } from '../../base/error.js';
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { namedNetworks } from '../../wire/named-networks.js';
-import { findMappingFault } from '../network/mapped-ports.js';
+import { validateMappedPorts } from '../network/mapped-ports.js';
 import type { PortBinding } from './engine/engine.js';
 import { sharesNetwork } from './network-mode.js';
 
@@ -63,17 +63,17 @@ export function publishedMappings(
 }
 
 /** Validates the published ports against the container's total `resources`. */
-export function findPublishedFault(
+export function validatePublishedPorts(
   container: mesos.ContainerInfo,
   resources: readonly mesos.Resource[],
 ): Rejection | undefined {
   const ports = publishedPorts(container);
   if (isRejection(ports)) return ports;
-  return findMappingFault(publishedMappings(container), resources, 'container.docker.port_mappings');
+  return validateMappedPorts(publishedMappings(container), resources, 'container.docker.port_mappings');
 }
 
 /** Throws MesoError LAUNCH_FAILED. */
-export function portMembers(
+export function dockerPortFields(
   container: mesos.ContainerInfo,
   network: string,
 ): {

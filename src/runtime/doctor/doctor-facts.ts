@@ -1,22 +1,22 @@
 /** The doctor's input as plain data, so that it can be evaluated without the host. */
 
-import type { EngineFinding } from '../docker/engine-finding.js';
+import type { DockerCheckResult } from '../docker/engine-finding.js';
 import type { MachineCapacity } from '../fingerprint/capacity.js';
-import type { CgroupFacts } from '../fingerprint/cgroup-facts.js';
-import type { MachineFacts as IsolationFacts } from '../isolators/requirements.js';
-import type { BridgeFinding } from '../network/bridge/firewalls.js';
-import type { ConfigurationFault } from '../network/cni/read-configurations.js';
+import type { CgroupLayout } from '../fingerprint/cgroup-facts.js';
+import type { IsolationProbeResults as IsolationFacts } from '../isolators/requirements.js';
+import type { BridgeProblem } from '../network/bridge/firewalls.js';
+import type { CniConfigError } from '../network/cni/read-configurations.js';
 
 /** The state of container networking. */
-export interface NetworkFacts {
+export interface DoctorNetworkInfo {
   /** Missing prerequisites of the `bridge` network. */
-  readonly bridge: readonly BridgeFinding[];
+  readonly bridge: readonly BridgeProblem[];
   /** Names of the CNI networks in the default directory. Undefined if that does not exist. */
   readonly ofPlugins?: readonly string[] | undefined;
-  readonly faults: readonly ConfigurationFault[];
+  readonly faults: readonly CniConfigError[];
 }
 
-export interface DoctorFacts {
+export interface DoctorHostInfo {
   readonly hostname: string;
   readonly platform: string;
   readonly operatingSystem: string;
@@ -31,7 +31,7 @@ export interface DoctorFacts {
   readonly supervisorTrouble?: { readonly found: string; readonly remedy: string } | undefined;
   /** Name of a C compiler on the PATH. */
   readonly compiler?: string | undefined;
-  readonly cgroups: CgroupFacts;
+  readonly cgroups: CgroupLayout;
   /** Whether this user may make cgroups below the agent's own one. */
   readonly ownCgroupWritable: boolean;
   /** Texts of the sysctls that govern user namespaces, by name; those that exist. */
@@ -42,11 +42,11 @@ export interface DoctorFacts {
   /** Whether the kernel supports overlayfs. */
   readonly hasOverlay: boolean;
   /** Result of the Docker Engine check, if requested. */
-  readonly engine?: EngineFinding | undefined;
+  readonly engine?: DockerCheckResult | undefined;
   /** A program that LXC needs and that is not installed, if any. */
   readonly missingForLxc?: string | undefined;
   /** Undefined without root, which these networks require. */
-  readonly networks?: NetworkFacts | undefined;
+  readonly networks?: DoctorNetworkInfo | undefined;
   readonly swapTotalKb?: number | undefined;
   /** Cpus and memory, and what tasks may use of them. */
   readonly capacity: MachineCapacity;

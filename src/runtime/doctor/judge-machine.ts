@@ -5,8 +5,8 @@
  * agent would reject. A row that is not ok has a remedy if one exists.
  */
 import { describeLimits } from '../fingerprint/capacity.js';
-import { type IsolatorFinding, judgeIsolators, strongestIsolation } from '../isolators/requirements.js';
-import type { DoctorFacts } from './doctor-facts.js';
+import { type IsolatorCheckResult, evaluateIsolators, strongestIsolation } from '../isolators/requirements.js';
+import type { DoctorHostInfo } from './doctor-facts.js';
 import type { DoctorReport, DoctorRow } from './doctor-report.js';
 
 /** cgroup.kill came with 5.14. */
@@ -19,7 +19,7 @@ const ENOUGH_OPEN_FILES = 16_384;
 
 type MachineRow = Omit<DoctorRow, 'group'>;
 
-export function judgeMachine(facts: DoctorFacts): DoctorReport {
+export function evaluateHost(facts: DoctorHostInfo): DoctorReport {
   const machineRows = [
     platformRow(facts),
     kernelRow(facts),
@@ -50,24 +50,24 @@ export function judgeMachine(facts: DoctorFacts): DoctorReport {
   };
 }
 
-function platformRow({ platform, operatingSystem }: DoctorFacts): MachineRow {
+function platformRow({ platform, operatingSystem }: DoctorHostInfo): MachineRow {
   if (platform === 'linux') return { name: 'system', state: 'ok', found: operatingSystem };
   const remedy = 'run agents on Linux; masters and the command line work here';
   return { name: 'system', state: 'missing', found: `${platform} has no containers`, remedy };
 }
 
-function kernelRow({ kernelRelease }: DoctorFacts): MachineRow {
+function kernelRow({ kernelRelease }: DoctorHostInfo): MachineRow {
   if (isAtLeast(kernelRelease, OLDEST_KERNEL)) return { name: 'kernel', state: 'ok', found: kernelRelease };
   const remedy = `Linux ${OLDEST_KERNEL.join('.')} or later: older ones cannot kill a cgroup as a whole`;
   return { name: 'kernel', state: 'missing', found: kernelRelease, remedy };
 }
 
-function nodeRow({ nodeVersion }: DoctorFacts): MachineRow {
+function nodeRow({ nodeVersion }: DoctorHostInfo): MachineRow {
   if (isAtLeast(nodeVersion, OLDEST_NODE)) return { name: 'node', state: 'ok', found: nodeVersion };
   return { name: 'node', state: 'warning', found: nodeVersion, remedy: `Node ${OLDEST_NODE.join('.')} or later` };
 }
 
-function privilegesRow({ isRoot, capabilities }: DoctorFacts): MachineRow {
+function privilegesRow({ isRoot, capabilities }: DoctorHostInfo): MachineRow {
   const name = 'privileges';
   if (!isRoot) {
     const remedy = 'run the agent as root for limits and for tasks of other users; without it, tasks run as this user';
@@ -89,7 +89,7 @@ function hasCapability(capabilities: bigint | undefined, bit: bigint): boolean {
   return capabilities === undefined || ((capabilities >> bit) & 1n) === 1n;
 }
 
-function supervisorRow({ supervisorFound, supervisorTrouble, compiler }: DoctorFacts): MachineRow {
+function supervisorRow({ supervisorFound, supervisorTrouble, compiler }: DoctorHostInfo): MachineRow {
   if (supervisorFound) return { name: 'supervisor', state: 'ok', found: 'compiled' };
   if (supervisorTrouble !== undefined) return { name: 'supervisor', state: 'missing', ...supervisorTrouble };
   const build = 'npm run build';
@@ -98,7 +98,7 @@ function supervisorRow({ supervisorFound, supervisorTrouble, compiler }: DoctorF
   return { name: 'supervisor', state: 'missing', found, remedy };
 }
 
-function cgroupRow({ cgroups }: DoctorFacts): MachineRow {
+function cgroupRow({ cgroups }: DoctorHostInfo): MachineRow {
   const name = 'cgroups';
   const pureV2 = 'boot with systemd.unified_cgroup_hierarchy=1 (cgroup v2 only)';
   switch (cgroups.layout) {
@@ -119,7 +119,7 @@ function cgroupRow({ cgroups }: DoctorFacts): MachineRow {
 }
 
 /** Root needs no delegation; without a v2 tree there is nothing to delegate. */
-function delegationRow({ cgroups, isRoot, ownCgroupWritable }: DoctorFacts): MachineRow | undefined {
+function delegationRow({ cgroups, isRoot, ownCgroupWritable }: DoctorHostInfo): MachineRow | undefined {
   if (isRoot || cgroups.v2Mount === undefined) return undefined;
   const name = 'delegation';
   const own = cgroups.ownV2Path ?? '/';
@@ -129,7 +129,7 @@ function delegationRow({ cgroups, isRoot, ownCgroupWritable }: DoctorFacts): Mac
 }
 
 /** Reports only sysctls that block user namespaces. The isolator's row reports whether they work. */
-function userNamespaceRow({ userNamespaceSysctls, isRoot }: DoctorFacts): MachineRow | undefined {
+function userNamespaceRow({ userNamespaceSysctls, isRoot }: DoctorHostInfo): MachineRow | undefined {
   if (isRoot) return undefined;
   const wanted: Readonly<Record<string, (text: string) => boolean>> = {
     'user.max_user_namespaces': (text) => Number(text) > 0,
@@ -147,7 +147,7 @@ function userNamespaceRow({ userNamespaceSysctls, isRoot }: DoctorFacts): Machin
   return { name: 'user namespaces', state: 'warning', found, remedy };
 }
 
-function openFilesRow({ openFilesLimit }: DoctorFacts): MachineRow | undefined {
+function openFilesRow({ openFilesLimit }: DoctorHostInfo): MachineRow | undefined {
   if (openFilesLimit === undefined) return undefined;
   const found = openFilesLimit === Number.POSITIVE_INFINITY ? 'no limit' : `${openFilesLimit} per process`;
   if (openFilesLimit >= ENOUGH_OPEN_FILES) return { name: 'open files', state: 'ok', found };
@@ -155,20 +155,20 @@ function openFilesRow({ openFilesLimit }: DoctorFacts): MachineRow | undefined {
   return { name: 'open files', state: 'warning', found, remedy };
 }
 
-function pressureRow({ hasPressure }: DoctorFacts): MachineRow {
+function pressureRow({ hasPressure }: DoctorHostInfo): MachineRow {
   if (hasPressure) return { name: 'pressure stall information', state: 'ok', found: '/proc/pressure' };
   const remedy = 'boot with psi=1, or do without pressure figures and --resource-estimator=pressure';
   return { name: 'pressure stall information', state: 'warning', found: 'not there', remedy };
 }
 
-function imagesRow({ hasOverlay }: DoctorFacts): MachineRow {
+function imagesRow({ hasOverlay }: DoctorHostInfo): MachineRow {
   if (hasOverlay) return { name: 'images', state: 'ok', found: 'containers share layers (overlay)' };
   const remedy = 'modprobe overlay, or each container gets a copy of its image';
   return { name: 'images', state: 'warning', found: 'the kernel has no overlay', remedy };
 }
 
 /** LXC is optional, so its absence is reported as ok. */
-function lxcRow({ isRoot, missingForLxc: missing, platform }: DoctorFacts): MachineRow | undefined {
+function lxcRow({ isRoot, missingForLxc: missing, platform }: DoctorHostInfo): MachineRow | undefined {
   if (!isRoot || platform !== 'linux') return undefined;
   const found =
     missing === undefined
@@ -177,7 +177,7 @@ function lxcRow({ isRoot, missingForLxc: missing, platform }: DoctorFacts): Mach
   return { name: 'lxc', state: 'ok', found };
 }
 
-function bridgeRow({ networks }: DoctorFacts): MachineRow | undefined {
+function bridgeRow({ networks }: DoctorHostInfo): MachineRow | undefined {
   if (networks === undefined) return undefined;
   const name = 'network bridge';
   const [first] = networks.bridge;
@@ -187,7 +187,7 @@ function bridgeRow({ networks }: DoctorFacts): MachineRow | undefined {
 }
 
 /** CNI plugins are optional, so their absence adds no row. */
-function pluginNetworkRows({ networks }: DoctorFacts): readonly MachineRow[] {
+function pluginNetworkRows({ networks }: DoctorHostInfo): readonly MachineRow[] {
   const { faults = [], ofPlugins = [] } = networks ?? {};
   const name = 'networks of plugins';
   return [
@@ -198,7 +198,7 @@ function pluginNetworkRows({ networks }: DoctorFacts): readonly MachineRow[] {
   ];
 }
 
-function swapRow({ swapTotalKb }: DoctorFacts): MachineRow | undefined {
+function swapRow({ swapTotalKb }: DoctorHostInfo): MachineRow | undefined {
   if (swapTotalKb === undefined) return undefined;
   if (swapTotalKb === 0) return { name: 'swap', state: 'ok', found: 'none' };
   const remedy = 'swapoff -a, if memory limits are to be hard: a task at its limit goes on in swap';
@@ -206,19 +206,19 @@ function swapRow({ swapTotalKb }: DoctorFacts): MachineRow | undefined {
 }
 
 /** Limits below the host's capacity are deliberate, so this row is always ok. */
-function capacityRow({ capacity }: DoctorFacts): MachineRow {
+function capacityRow({ capacity }: DoctorHostInfo): MachineRow {
   return { name: 'for tasks', state: 'ok', found: describeLimits(capacity) ?? 'all cpus and memory' };
 }
 
-function isolatorRows(facts: DoctorFacts): readonly DoctorRow[] {
+function isolatorRows(facts: DoctorHostInfo): readonly DoctorRow[] {
   if (facts.isolation === undefined)
     return [
       { group: 'isolator', name: 'all', state: 'unknown', found: 'nothing could be tried without the supervisor' },
     ];
-  return judgeIsolators(facts.isolation).map(isolatorRow);
+  return evaluateIsolators(facts.isolation).map(isolatorRow);
 }
 
-function isolatorRow(finding: IsolatorFinding): DoctorRow {
+function isolatorRow(finding: IsolatorCheckResult): DoctorRow {
   if (finding.ok) return { group: 'isolator', name: finding.isolator, state: 'ok', found: 'works' };
   // The host has nothing for this isolator to manage, which is not a problem.
   if (finding.isIdle === true)

@@ -4,22 +4,22 @@ import { access, readFile } from 'node:fs/promises';
 import { hostname, release } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { MesoError } from '../../base/error.js';
-import { parseWrittenPlace } from '../../net/place.js';
-import { EngineClient } from '../docker/engine/engine-client.js';
-import { type EngineFinding, lookAtEngine } from '../docker/engine-finding.js';
-import { type CgroupFacts, readCgroupFacts } from '../fingerprint/cgroup-facts.js';
-import { readMachineFacts, readTaskLimits } from '../fingerprint/machine.js';
-import { readMachineFacts as readIsolationFacts } from '../isolators/requirements.js';
+import { parseSocketEndpointOrPath } from '../../net/place.js';
+import { DockerEngineClient } from '../docker/engine/engine-client.js';
+import { type DockerCheckResult, checkDockerEngine } from '../docker/engine-finding.js';
+import { type CgroupLayout, readCgroupLayout } from '../fingerprint/cgroup-facts.js';
+import { readHostDescription, readTaskLimits } from '../fingerprint/machine.js';
+import { probeIsolationSupport as readIsolationFacts } from '../isolators/requirements.js';
 import { findMissingProgram } from '../lxc/programs.js';
 import { diagnoseBridge, diagnoseBridgeDns } from '../network/bridge/diagnose-bridge.js';
 import { cniNetworks } from '../network/cni/cni-networks.js';
 import { CNI_CONFIG_DIR, CNI_PLUGIN_DIRS } from '../network/usual-places.js';
 import { parseOpenFilesLimit } from '../open-files.js';
 import { getSupervisorPath } from '../supervisor-path.js';
-import type { DoctorFacts, NetworkFacts } from './doctor-facts.js';
+import type { DoctorHostInfo, DoctorNetworkInfo } from './doctor-facts.js';
 
 /** Short timeouts, because the command is interactive. */
-const ENGINE_PATIENCE = { answerMs: 5_000, pullMs: 5_000 };
+const DOCKER_TIMEOUTS = { answerMs: 5_000, pullMs: 5_000 };
 const COMPILERS = ['cc', 'gcc', 'clang'];
 /** Default of --cgroups-root. */
 const CGROUPS_ROOT = 'mesos';
@@ -36,11 +36,11 @@ export interface DoctorOptions {
   readonly dockerSocket?: string | undefined;
 }
 
-export async function readDoctorFacts({ dockerSocket }: DoctorOptions): Promise<DoctorFacts> {
+export async function readDoctorHostInfo({ dockerSocket }: DoctorOptions): Promise<DoctorHostInfo> {
   const [machine, taskLimits, cgroups, status, limits, meminfo, sysctls, compiler, hasPressure] = await Promise.all([
-    readMachineFacts(),
+    readHostDescription(),
     readTaskLimits(CGROUPS_ROOT),
-    readCgroupFacts(),
+    readCgroupLayout(),
     readOrEmpty('/proc/self/status'),
     readOrEmpty('/proc/self/limits'),
     readOrEmpty('/proc/meminfo'),
@@ -75,14 +75,14 @@ export async function readDoctorFacts({ dockerSocket }: DoctorOptions): Promise<
   };
 }
 
-async function findEngine(socket: string): Promise<EngineFinding> {
-  const place = parseWrittenPlace(socket);
-  if (place !== undefined) return lookAtEngine(new EngineClient(place, ENGINE_PATIENCE));
+async function findEngine(socket: string): Promise<DockerCheckResult> {
+  const place = parseSocketEndpointOrPath(socket);
+  if (place !== undefined) return checkDockerEngine(new DockerEngineClient(place, DOCKER_TIMEOUTS));
   const remedy = 'give an absolute path, unix:///PATH or tcp://HOST:PORT';
   return { state: 'missing', found: `an engine cannot listen at ${JSON.stringify(socket)}`, remedy };
 }
 
-async function readNetworkFacts(): Promise<NetworkFacts> {
+async function readNetworkFacts(): Promise<DoctorNetworkInfo> {
   const bridge = [...(await diagnoseBridge()), ...(await diagnoseBridgeDns())];
   if (!(await canAccess(CNI_CONFIG_DIR, constants.R_OK))) return { bridge, faults: [] };
   const networks = cniNetworks({ configDir: CNI_CONFIG_DIR, pluginDirs: CNI_PLUGIN_DIRS });
@@ -106,7 +106,7 @@ export function parseSwapTotalKb(meminfo: string): number | undefined {
   return total === undefined ? undefined : Number(total);
 }
 
-function findSupervisor(): Pick<DoctorFacts, 'supervisorFound' | 'supervisorTrouble'> {
+function findSupervisor(): Pick<DoctorHostInfo, 'supervisorFound' | 'supervisorTrouble'> {
   try {
     getSupervisorPath();
     return { supervisorFound: true };
@@ -125,7 +125,7 @@ async function findCompiler(path: string): Promise<string | undefined> {
   return undefined;
 }
 
-async function isOwnCgroupWritable({ v2Mount, ownV2Path }: CgroupFacts): Promise<boolean> {
+async function isOwnCgroupWritable({ v2Mount, ownV2Path }: CgroupLayout): Promise<boolean> {
   if (v2Mount === undefined || ownV2Path === undefined) return false;
   return canAccess(join(v2Mount, ownV2Path), constants.W_OK);
 }

@@ -12,7 +12,7 @@ import { type Deferred, deferred } from '../deferred.js';
 const FILE_NAME = /^c\d+-\d+$/;
 
 /** The fraction of the disk that the cache leaves free. */
-const KEPT_FREE = 0.05;
+const MIN_FREE_FRACTION = 0.05;
 
 interface Entry {
   readonly key: string;
@@ -156,7 +156,7 @@ export class FetchCache {
   #isDiskFull(bytes: number): boolean {
     try {
       const { bavail, blocks, bsize } = statfsSync(this.#directory);
-      return bavail * bsize - bytes < blocks * bsize * KEPT_FREE;
+      return bavail * bsize - bytes < blocks * bsize * MIN_FREE_FRACTION;
     } catch {
       // The directory was deleted externally.
       return true;

@@ -7,20 +7,20 @@ import { closeSync, constants, fchmodSync, fstatSync, openSync } from 'node:fs';
 import { basename } from 'node:path';
 import { formatSpan } from '../../base/text/format.js';
 import type { Bytes } from '../archive/byte-reader.js';
-import { isForWantOfRoom } from '../archive/disk-reserve.js';
+import { isOutOfDiskSpace } from '../archive/disk-reserve.js';
 import { MissingProgram } from '../archive/packing.js';
-import { reasonOf } from '../reason-of.js';
+import { describeSystemError } from '../reason-of.js';
 import { FetchFailure } from './fetch-failure.js';
 import { describeUri } from './fetch-plan.js';
-import { bytesOf, openSource } from './fetch-source.js';
+import { readFileRange, openSource } from './fetch-source.js';
 import type { FetchJob, FetchProgress } from './messages.js';
 import { SandboxTree, writeAt } from './sandbox-tree.js';
-import { StallWatch } from './stall-watch.js';
+import { StallDetector } from './stall-watch.js';
 import { gunzipped, type OpenFile, unpackArchive } from './unpack.js';
 
 type JobItem = FetchJob['items'][number];
 
-export interface FetchSurroundings {
+export interface FetchCallbacks {
   onProgress(progress: FetchProgress): void;
   /** Reserves cache space for a file. Resolves to false if there is none. */
   mayCache(path: string, bytes: number): Promise<boolean>;
@@ -32,7 +32,7 @@ export interface FetchSurroundings {
 }
 
 /** A cache file, opened separately for each item because unpackers move its offset. */
-interface Place {
+interface OpenCacheFile {
   readonly descriptor: number;
   /** The same for all items that share the file. */
   readonly entry: { isFilled: boolean; mode: number | undefined };
@@ -47,10 +47,10 @@ const EXECUTABLE_MODE = 0o755;
 const COPIED_MODE_BITS = 0o755;
 
 /** Throws a FetchFailure that names the URI, the reason and how long it took. */
-export async function runFetchJob(job: FetchJob, surroundings: FetchSurroundings): Promise<void> {
+export async function runFetchJob(job: FetchJob, surroundings: FetchCallbacks): Promise<void> {
   process.umask(0o022);
   const tree = new SandboxTree(job.sandboxDir);
-  const places = openPlaces(job.items);
+  const cacheFiles = openCacheFiles(job.items);
   becomeUser(job.user);
   for (const [done, item] of job.items.entries()) {
     const startedAt = performance.now();
@@ -58,33 +58,33 @@ export async function runFetchJob(job: FetchJob, surroundings: FetchSurroundings
     const tell = (bytes: number, totalBytes?: number) =>
       surroundings.onProgress({ uri, done, count: job.items.length, bytes, totalBytes });
     tell(0);
-    const place = places.get(item);
+    const place = cacheFiles.get(item);
     const context = { tree, place, tell, surroundings, stallTimeoutMs: job.stallTimeoutMs };
     try {
-      await fetchWithRoom(item, context);
+      await fetchWithDiskRetry(item, context);
     } catch (error) {
       const tookMs = performance.now() - startedAt;
-      throw new FetchFailure(`Failed to fetch ${uri}: ${reasonOf(error)}, after ${formatSpan(tookMs)}`, error);
+      throw new FetchFailure(`Failed to fetch ${uri}: ${describeSystemError(error)}, after ${formatSpan(tookMs)}`, error);
     }
   }
   tree.close();
-  for (const { descriptor } of places.values()) closeSync(descriptor);
+  for (const { descriptor } of cacheFiles.values()) closeSync(descriptor);
 }
 
 /** Fetches an item. If the disk is full, frees space and retries once without filling the cache. */
-async function fetchWithRoom(item: JobItem, context: ItemContext): Promise<void> {
+async function fetchWithDiskRetry(item: JobItem, context: ItemContext): Promise<void> {
   try {
     await new ItemFetch(item, context).run();
   } catch (error) {
-    if (!isForWantOfRoom(error) || !(await context.surroundings.makeRoom())) throw error;
+    if (!isOutOfDiskSpace(error) || !(await context.surroundings.makeRoom())) throw error;
     const place = context.place?.isOurs === true ? undefined : context.place;
     await new ItemFetch(item, { ...context, place }).run();
   }
 }
 
-function openPlaces(items: readonly JobItem[]): ReadonlyMap<JobItem, Place> {
-  const entries = new Map<string, Place['entry']>();
-  const places = new Map<JobItem, Place>();
+function openCacheFiles(items: readonly JobItem[]): ReadonlyMap<JobItem, OpenCacheFile> {
+  const entries = new Map<string, OpenCacheFile['entry']>();
+  const cacheFiles = new Map<JobItem, OpenCacheFile>();
   for (const item of items) {
     if (item.cache === undefined) continue;
     const { isFilled, mode, path } = item.cache;
@@ -92,17 +92,17 @@ function openPlaces(items: readonly JobItem[]): ReadonlyMap<JobItem, Place> {
     const entry = known ?? { isFilled, mode };
     const isOurs = !isFilled && known === undefined;
     entries.set(path, entry);
-    const descriptor = openPlace(path, isOurs);
-    if (descriptor !== undefined) places.set(item, { descriptor, entry, isOurs });
+    const descriptor = openCacheFile(path, isOurs);
+    if (descriptor !== undefined) cacheFiles.set(item, { descriptor, entry, isOurs });
   }
-  return places;
+  return cacheFiles;
 }
 
 /**
  * Opens a cache file. Returns undefined on failure, such as after an external cleanup; the item then bypasses the
  * cache.
  */
-function openPlace(path: string, isNew: boolean): number | undefined {
+function openCacheFile(path: string, isNew: boolean): number | undefined {
   const { O_CREAT, O_EXCL, O_NOFOLLOW, O_RDONLY, O_WRONLY } = constants;
   const flags = isNew ? O_WRONLY | O_CREAT | O_EXCL : O_RDONLY;
   try {
@@ -122,9 +122,9 @@ function becomeUser(user: FetchJob['user']): void {
 
 interface ItemContext {
   readonly tree: SandboxTree;
-  readonly place: Place | undefined;
+  readonly place: OpenCacheFile | undefined;
   readonly tell: (bytes: number, totalBytes: number | undefined) => void;
-  readonly surroundings: Omit<FetchSurroundings, 'onProgress'>;
+  readonly surroundings: Omit<FetchCallbacks, 'onProgress'>;
   readonly stallTimeoutMs: number;
 }
 
@@ -145,14 +145,14 @@ class ItemFetch {
     if (place?.entry.isFilled !== true) {
       const file = await this.#fetch();
       await this.#verify(file);
-      return this.#finish(file, place?.isOurs === true && (await this.#keep(file, place)));
+      return this.#finish(file, place?.isOurs === true && (await this.#addToCache(file, place)));
     }
     const { descriptor } = place;
     this.#sourceMode = place.entry.mode;
     const cached = { descriptor, size: fstatSync(descriptor).size };
     await this.#verify(cached);
     if (treatment === 'unpack' && isArchiveWanted !== true) await unpackArchive(cached, tree);
-    else await this.#finish(await this.#save(bytesOf(descriptor)), true);
+    else await this.#finish(await this.#save(readFileRange(descriptor)), true);
   }
 
   /**
@@ -185,10 +185,10 @@ class ItemFetch {
     }
     if (name === path) return;
     try {
-      this.#context.tree.makeSecondName(name, path);
+      this.#context.tree.makeHardLink(name, path);
     } catch (error) {
       // A directory can have that name, as with `app/app.gz`.
-      this.#context.surroundings.onNote(`${path} is not linked into the top of the sandbox: ${reasonOf(error)}`);
+      this.#context.surroundings.onNote(`${path} is not linked into the top of the sandbox: ${describeSystemError(error)}`);
     }
   }
 
@@ -206,7 +206,7 @@ class ItemFetch {
 
   async #fetch(): Promise<OpenFile> {
     const { stallTimeoutMs, tell } = this.#context;
-    const stall = new StallWatch(stallTimeoutMs);
+    const stall = new StallDetector(stallTimeoutMs);
     let totalBytes: number | undefined;
     let bytes = 0;
     const source = openSource(this.#item, {
@@ -255,19 +255,19 @@ class ItemFetch {
     const { sha256 } = this.#item;
     if (sha256 === undefined) return;
     const hash = createHash('sha256');
-    for await (const chunk of bytesOf(descriptor)) hash.update(chunk);
+    for await (const chunk of readFileRange(descriptor)) hash.update(chunk);
     const found = hash.digest('hex');
     if (found !== sha256) throw new FetchFailure(`its sha256 is ${found}, not ${sha256}`);
   }
 
   /** Copies a file into the cache. Returns false if it does not fit or the copy fails. */
-  async #keep({ descriptor, size }: OpenFile, place: Place): Promise<boolean> {
+  async #addToCache({ descriptor, size }: OpenFile, place: OpenCacheFile): Promise<boolean> {
     const { surroundings } = this.#context;
     const path = this.#item.cache?.path ?? '';
     if (!(await surroundings.mayCache(path, size))) return false;
     try {
       let position = 0;
-      for await (const chunk of bytesOf(descriptor)) {
+      for await (const chunk of readFileRange(descriptor)) {
         writeAt(place.descriptor, chunk, position);
         position += chunk.length;
       }

@@ -5,17 +5,17 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { MesoError, messageOf } from '../../base/error.js';
 import type { Confinement } from '../containerizer.js';
-import { type ChildProcess, killGroup, lastWordsOf, startWorkerProcess } from '../process/start-process.js';
-import type { FetchJob, FetchOrder, FetchProgress, FetchReport } from './messages.js';
+import { type ChildProcess, killGroup, captureStderrTail, startWorkerProcess } from '../process/start-process.js';
+import type { FetchJob, FetchCommand, FetchProgress, FetchReport } from './messages.js';
 
 /** Timeout for a silent worker. It reports twice a second unless a system call blocks. */
-const SILENCE_MS = 120_000;
+const IDLE_TIMEOUT_MS = 120_000;
 /** How long to wait for a killed worker that the kernel cannot terminate. */
 const DEATH_DEADLINE_MS = 5_000;
 /** Limit on the worker's stderr in error messages. The task's user may control that text. */
-const MAX_COMPLAINT_CHARS = 500;
+const MAX_STDERR_CHARS = 500;
 /** The agent's environment variables that the worker inherits. */
-const PASSED_ON =
+const INHERITED_VARIABLES =
   /^(PATH|LANG|LC_.*|TZ|JAVA_HOME|HADOOP_.*|(https?|ftp|no|all)_proxy|SSL_CERT_(FILE|DIR)|NODE_EXTRA_CA_CERTS)$/i;
 
 export interface FetchListener {
@@ -43,7 +43,7 @@ export async function runFetchProcess(job: FetchJob, listener: FetchListener, si
     failure = await untilReady(child, ended, signal);
     if (failure === undefined) {
       confinement = child.pid === undefined ? undefined : await listener.confine(child.pid);
-      failure = await converse(child, ended, { job, listener, signal });
+      failure = await superviseJob(child, ended, { job, listener, signal });
     }
   } catch (error) {
     failure = `cannot fetch its files within its limits: ${messageOf(error)}`;
@@ -70,26 +70,26 @@ function untilReady(child: ChildProcess, ended: Promise<string>, signal: AbortSi
 
 /** Resolves to a failure message when the worker exits. Never rejects. */
 function endOf(child: ChildProcess): Promise<string> {
-  const complaint = lastWordsOf(child, MAX_COMPLAINT_CHARS);
+  const stderrTail = captureStderrTail(child, MAX_STDERR_CHARS);
   return new Promise((resolve) => {
     child.once('error', (error) => resolve(`cannot fetch its files: ${error.message}`));
     child.once('close', (status, by) =>
-      resolve(`the process that fetches its files ended with ${by ?? `status ${status}`}: ${complaint()}`),
+      resolve(`the process that fetches its files ended with ${by ?? `status ${status}`}: ${stderrTail()}`),
     );
   });
 }
 
-interface Conversation {
+interface JobContext {
   readonly job: FetchJob;
   readonly listener: FetchListener;
   readonly signal: AbortSignal;
 }
 
 /** Sends the job and handles reports until it finishes. Resolves to undefined on success, or to a failure message. */
-function converse(
+function superviseJob(
   child: ChildProcess,
   ended: Promise<string>,
-  { job, listener, signal }: Conversation,
+  { job, listener, signal }: JobContext,
 ): Promise<string | undefined> {
   return new Promise((resolve) => {
     const end = (failure?: string) => {
@@ -99,7 +99,7 @@ function converse(
       resolve(failure);
     };
     const onAbort = () => end('the fetch was given up');
-    const silence = setTimeout(() => end('the process that fetches its files does not answer'), SILENCE_MS);
+    const silence = setTimeout(() => end('the process that fetches its files does not answer'), IDLE_TIMEOUT_MS);
     void ended.then(end);
     if (signal.aborted) return onAbort();
     signal.addEventListener('abort', onAbort, { once: true });
@@ -111,15 +111,15 @@ function converse(
       else if (report.kind === 'cached') listener.onCached(report.path, report.mode);
       else if (report.kind === 'note') listener.onNote(report.text);
       else if (report.kind === 'may-cache')
-        tell(child, { kind: 'answer', isYes: listener.mayCache(report.path, report.bytes) });
+        sendToWorker(child, { kind: 'answer', isYes: listener.mayCache(report.path, report.bytes) });
       else if (report.kind === 'no-room')
-        void listener.makeRoom().then((isYes) => tell(child, { kind: 'answer', isYes }));
+        void listener.makeRoom().then((isYes) => sendToWorker(child, { kind: 'answer', isYes }));
     });
-    tell(child, { kind: 'fetch', job });
+    sendToWorker(child, { kind: 'fetch', job });
   });
 }
 
-function tell(child: ChildProcess, order: FetchOrder): void {
+function sendToWorker(child: ChildProcess, order: FetchCommand): void {
   // A failed send means that the worker has exited, which is reported separately.
   child.send(order, () => undefined);
 }
@@ -127,7 +127,7 @@ function tell(child: ChildProcess, order: FetchOrder): void {
 function environmentOf(own: NodeJS.ProcessEnv): Readonly<Record<string, string>> {
   return Object.fromEntries(
     Object.entries(own).flatMap(([name, value]) =>
-      value !== undefined && PASSED_ON.test(name) ? [[name, value]] : [],
+      value !== undefined && INHERITED_VARIABLES.test(name) ? [[name, value]] : [],
     ),
   );
 }

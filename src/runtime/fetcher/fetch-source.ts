@@ -2,15 +2,15 @@
 import { closeSync, constants, fstatSync, openSync, read } from 'node:fs';
 import { promisify } from 'node:util';
 import type { Bytes } from '../archive/byte-reader.js';
-import { lastWordsOf, startProcess } from '../process/start-process.js';
-import { reasonOf } from '../reason-of.js';
+import { captureStderrTail, startProcess } from '../process/start-process.js';
+import { describeSystemError } from '../reason-of.js';
 import { FetchFailure } from './fetch-failure.js';
 import type { FetchItem } from './fetch-plan.js';
 import { type DownloadOptions, download } from './http-download.js';
-import { onPassed } from './passing-bytes.js';
+import { hintGarbageCollection } from './passing-bytes.js';
 
 const CHUNK_BYTES = 256 * 1024;
-const MAX_COMPLAINT_CHARS = 300;
+const MAX_STDERR_CHARS = 300;
 const readPart = promisify(read);
 
 export interface SourceOptions extends DownloadOptions {
@@ -33,14 +33,14 @@ export function openSource({ source, uri }: Pick<FetchItem, 'source' | 'uri'>, o
  * Streams a range of an open file without moving its offset. A ReadStream would close the descriptor when its reader
  * stops.
  */
-export async function* bytesOf(descriptor: number, start = 0, end = Number.POSITIVE_INFINITY): AsyncGenerator<Buffer> {
+export async function* readFileRange(descriptor: number, start = 0, end = Number.POSITIVE_INFINITY): AsyncGenerator<Buffer> {
   for (let position = start; position < end; ) {
     const wanted = Math.min(CHUNK_BYTES, end - position);
     const { buffer, bytesRead } = await readPart(descriptor, Buffer.allocUnsafe(wanted), 0, wanted, position);
     if (bytesRead === 0) return;
     yield buffer.subarray(0, bytesRead);
     position += bytesRead;
-    onPassed(wanted);
+    hintGarbageCollection(wanted);
   }
 }
 
@@ -51,7 +51,7 @@ async function* readLocalFile(path: string, { onMode, onSize }: SourceOptions): 
     if (!stat.isFile()) throw new FetchFailure('it is no regular file');
     onSize(stat.size);
     onMode?.(stat.mode);
-    yield* bytesOf(descriptor);
+    yield* readFileRange(descriptor);
   } finally {
     closeSync(descriptor);
   }
@@ -62,7 +62,7 @@ function openLocalFile(path: string): number {
   try {
     return openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
   } catch (error) {
-    throw new FetchFailure(reasonOf(error), error);
+    throw new FetchFailure(describeSystemError(error), error);
   }
 }
 
@@ -71,7 +71,7 @@ async function* runCommand(command: string, uri: string, signal: AbortSignal): A
   const environment = { ...(process.env as Record<string, string>), URI: uri };
   const child = startProcess('/bin/sh', ['-c', command], { stdio: ['ignore', 'pipe', 'pipe'], environment });
   const ended = new Promise<string | undefined>((resolve) => {
-    child.once('error', (error) => resolve(reasonOf(error)));
+    child.once('error', (error) => resolve(describeSystemError(error)));
     // Background processes of the command may keep stderr open.
     child.once('exit', (status) => status === 0 && resolve(undefined));
     child.once('close', (status, by) => resolve(`ended with ${by ?? `status ${status}`}`));
@@ -83,11 +83,11 @@ async function* runCommand(command: string, uri: string, signal: AbortSignal): A
     child.stderr?.destroy();
   };
   signal.addEventListener('abort', onAbort, { once: true });
-  const complaint = lastWordsOf(child, MAX_COMPLAINT_CHARS);
+  const stderrTail = captureStderrTail(child, MAX_STDERR_CHARS);
   try {
     if (child.stdout !== null) yield* child.stdout as Bytes;
     const failure = await ended;
-    const said = complaint();
+    const said = stderrTail();
     if (failure !== undefined) throw new FetchFailure(`its command ${failure}${said === '' ? '' : `: ${said}`}`);
   } finally {
     signal.removeEventListener('abort', onAbort);

@@ -5,7 +5,7 @@
 import { messageOf } from '../../base/error.js';
 import { killGroup } from '../process/start-process.js';
 import { runFetchJob } from './fetch-job.js';
-import type { FetchJob, FetchOrder, FetchProgress, FetchReport } from './messages.js';
+import type { FetchJob, FetchCommand, FetchProgress, FetchReport } from './messages.js';
 
 const REPORT_INTERVAL_MS = 500;
 
@@ -49,7 +49,7 @@ async function run(job: FetchJob): Promise<void> {
   }
 }
 
-process.on('message', (order: FetchOrder) => {
+process.on('message', (order: FetchCommand) => {
   if (order.kind === 'fetch') void run(order.job);
   else answer?.(order.isYes);
 });

@@ -7,15 +7,15 @@
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import type { Logger } from '../../base/system/logger.js';
-import { Slots } from '../../base/system/slots.js';
+import { Semaphore } from '../../base/system/slots.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { Confinement } from '../containerizer.js';
-import { readDiskRoom } from '../sandbox/disk-room.js';
+import { readDiskSpace } from '../sandbox/disk-room.js';
 import { removeTree } from '../sandbox/remove-tree.js';
 import type { CacheLease, FetchCache } from './fetch-cache.js';
 import { type FetchItem, type FetchRules, planFetch } from './fetch-plan.js';
 import { runFetchProcess } from './fetch-process.js';
-import type { CachePlace, FetchJob, FetchProgress } from './messages.js';
+import type { FetchCacheFile, FetchJob, FetchProgress } from './messages.js';
 
 /** Maximum number of concurrent workers, at 10 MB each. It is high because a slow server ties some of them up. */
 const MAX_PROCESSES = 32;
@@ -50,7 +50,7 @@ export class Fetcher {
   readonly #progress = new Map<string, FetchProgress>();
   #succeeded = 0;
   #failed = 0;
-  readonly #slots = new Slots(MAX_PROCESSES);
+  readonly #slots = new Semaphore(MAX_PROCESSES);
 
   constructor(options: FetcherOptions) {
     this.#options = options;
@@ -67,7 +67,7 @@ export class Fetcher {
   }
 
   /** Deletes cache files from before an agent restart, whose state is unknown. */
-  forgetFiles(): void {
+  clearCache(): void {
     this.#options.cache.clear();
   }
 
@@ -82,7 +82,7 @@ export class Fetcher {
   }
 
   /** Records a successful fetch for a task without URIs, as Mesos does. */
-  countNothing(): void {
+  recordEmptyFetch(): void {
     this.#succeeded += 1;
   }
 
@@ -104,7 +104,7 @@ export class Fetcher {
     const { containerId, user } = request;
     const leases = await this.#lease(items, request, signal);
     const byPath = new Map(Array.from(leases.values(), (lease) => [lease.path, lease]));
-    const cacheOf = (item: FetchItem) => (item.isCached ? placeOf(leases.get(keyOf(item, user))) : undefined);
+    const cacheOf = (item: FetchItem) => (item.isCached ? cacheFileOf(leases.get(keyOf(item, user))) : undefined);
     try {
       const leave = await this.#slots.take(signal);
       await runFetchProcess(
@@ -119,7 +119,7 @@ export class Fetcher {
           onProgress: (progress) => this.#progress.set(containerId, progress),
           mayCache: (path, bytes) => byPath.get(path)?.reserve(bytes) === true,
           onCached: (path, mode) => byPath.get(path)?.fill(mode),
-          makeRoom: () => this.#makeRoomFor(request),
+          makeRoom: () => this.#freeDiskSpaceFor(request),
           onNote: (note) =>
             this.#options.logger.warn({ containerId, note }, 'a file of a task is not as it was asked for'),
         },
@@ -131,8 +131,8 @@ export class Fetcher {
     }
   }
 
-  async #makeRoomFor({ makeRoom, sandboxDir }: FetchRequest): Promise<boolean> {
-    const freeBytes = async () => (await readDiskRoom(sandboxDir)).bytes.free;
+  async #freeDiskSpaceFor({ makeRoom, sandboxDir }: FetchRequest): Promise<boolean> {
+    const freeBytes = async () => (await readDiskSpace(sandboxDir)).bytes.free;
     try {
       const before = await freeBytes();
       this.makeRoom();
@@ -164,6 +164,6 @@ function keyOf({ sha256 = '', uri }: FetchItem, user: FetchJob['user']): string 
   return `${user?.uid}@${uri}#${sha256}`;
 }
 
-function placeOf(lease: CacheLease | undefined): CachePlace | undefined {
+function cacheFileOf(lease: CacheLease | undefined): FetchCacheFile | undefined {
   return lease === undefined ? undefined : { path: lease.path, isFilled: lease.isFilled, mode: lease.mode };
 }

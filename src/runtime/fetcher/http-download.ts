@@ -7,7 +7,7 @@ import type { IncomingMessage } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
 import { dialUrl } from '../../net/dial.js';
 import { findProxy } from '../../net/proxy.js';
-import { reasonOf } from '../reason-of.js';
+import { describeSystemError } from '../reason-of.js';
 import { FetchFailure } from './fetch-failure.js';
 import { trustedCertificates } from './trusted-certificates.js';
 
@@ -16,7 +16,7 @@ const MAX_RESUMPTIONS = 10;
 const FIRST_PAUSE_MS = 200;
 const LONGEST_PAUSE_MS = 5_000;
 /** Statuses that indicate a transient failure. */
-const PASSING_STATUSES: readonly (number | undefined)[] = [502, 503, 504];
+const TRANSIENT_STATUSES: readonly (number | undefined)[] = [502, 503, 504];
 const CHANGED = 'the file was changed while it was fetched';
 
 export interface DownloadOptions {
@@ -59,8 +59,8 @@ class RemoteFile {
   }
 
   describeLoss(error: unknown): string {
-    if (this.#received === 0) return reasonOf(error);
-    return `${reasonOf(error)} after ${this.#received} of ${this.#size ?? 'unknown'} bytes`;
+    if (this.#received === 0) return describeSystemError(error);
+    return `${describeSystemError(error)} after ${this.#received} of ${this.#size ?? 'unknown'} bytes`;
   }
 
   /** Requests and streams the remaining bytes. */
@@ -68,10 +68,10 @@ class RemoteFile {
     const response = await this.#open();
     try {
       if (this.#isComplete(response)) return;
-      for await (const news of withoutKnown(response, this.#begin(response), this.#sum)) {
-        this.#received += news.length;
-        this.#sum?.update(news);
-        yield news;
+      for await (const fresh of withoutKnown(response, this.#begin(response), this.#sum)) {
+        this.#received += fresh.length;
+        this.#sum?.update(fresh);
+        yield fresh;
       }
     } finally {
       response.destroy();
@@ -110,7 +110,7 @@ class RemoteFile {
       request.once('response', resolve);
       request.on('error', (error) =>
         reject(
-          proxy === undefined ? error : new Error(`${reasonOf(error)} (by the proxy ${proxy.host}:${proxy.port})`),
+          proxy === undefined ? error : new Error(`${describeSystemError(error)} (by the proxy ${proxy.host}:${proxy.port})`),
         ),
       );
       request.end();
@@ -126,7 +126,7 @@ class RemoteFile {
       throw new FetchFailure('the server answered with another part than was asked for');
     }
     const refusal = statusCode === 200 ? undefined : `the server answered ${statusCode} ${statusMessage ?? ''}`.trim();
-    if (PASSING_STATUSES.includes(statusCode)) throw new Error(refusal);
+    if (TRANSIENT_STATUSES.includes(statusCode)) throw new Error(refusal);
     if (refusal !== undefined) throw new FetchFailure(refusal);
     if (this.hasBegun && version !== this.#version) throw new FetchFailure(CHANGED);
     this.#version = version;
@@ -164,13 +164,13 @@ function redirectOf({ headers, statusCode = 0 }: IncomingMessage, from: URL): UR
   if (![301, 302, 303, 307, 308].includes(statusCode) || headers.location === undefined) return undefined;
   const url = URL.canParse(headers.location, from.href) ? new URL(headers.location, from) : undefined;
   if (url?.protocol === 'http:' || url?.protocol === 'https:')
-    return url.origin === from.origin ? asSame(from, url) : url;
+    return url.origin === from.origin ? withCredentials(from, url) : url;
   throw new FetchFailure(
     `the server leads to ${JSON.stringify(headers.location.slice(0, 100))}, which is no web address`,
   );
 }
 
 /** Copies the URL's credentials to the target of a same-origin redirect. */
-function asSame({ password, username }: URL, next: URL): URL {
+function withCredentials({ password, username }: URL, next: URL): URL {
   return next.username === '' ? Object.assign(next, { username, password }) : next;
 }

@@ -1,7 +1,7 @@
 /** Creates FIFOs, for which Node has no call. It runs `mkfifo`, because the task's user may have no access to the supervisor's file. */
 import { once } from 'node:events';
-import { lastWordsOf, startProcess } from '../process/start-process.js';
-import { reasonOf } from '../reason-of.js';
+import { captureStderrTail, startProcess } from '../process/start-process.js';
+import { describeSystemError } from '../reason-of.js';
 import { FetchFailure } from './fetch-failure.js';
 
 const TIMEOUT_MS = 60_000;
@@ -13,12 +13,12 @@ export async function makeFifo(directory: number, name: string, mode: number): P
     stdio: ['ignore', 'ignore', 'pipe', directory],
     environment: { PATH: process.env.PATH ?? '/usr/bin:/bin' },
   });
-  const stderr = lastWordsOf(child, MAX_STDERR_CHARS);
+  const stderr = captureStderrTail(child, MAX_STDERR_CHARS);
   try {
     await once(child, 'close', { signal: AbortSignal.timeout(TIMEOUT_MS) });
   } catch (error) {
     child.kill('SIGKILL');
-    throw new FetchFailure(`cannot run mkfifo to create a FIFO: ${reasonOf(error)}`, error);
+    throw new FetchFailure(`cannot run mkfifo to create a FIFO: ${describeSystemError(error)}`, error);
   }
   if (child.exitCode !== 0) throw new FetchFailure(`cannot create a FIFO: ${stderr()}`);
 }

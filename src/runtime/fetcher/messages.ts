@@ -2,7 +2,7 @@
 import type { FetchItem } from './fetch-plan.js';
 
 export interface FetchJob {
-  readonly items: readonly (FetchItem & { readonly cache?: CachePlace | undefined })[];
+  readonly items: readonly (FetchItem & { readonly cache?: FetchCacheFile | undefined })[];
   readonly sandboxDir: string;
   /** The user that runs the fetch and owns the files. Defaults to the agent's user. */
   readonly user: { readonly uid: number; readonly gid: number; readonly groups: readonly number[] } | undefined;
@@ -10,14 +10,14 @@ export interface FetchJob {
 }
 
 /** A cache file for the worker to read or fill. */
-export interface CachePlace {
+export interface FetchCacheFile {
   readonly path: string;
   readonly isFilled: boolean;
   /** Permission bits of a cached local file. The file in the cache is always private to the agent. */
   readonly mode?: number | undefined;
 }
 
-export type FetchOrder =
+export type FetchCommand =
   | { readonly kind: 'fetch'; readonly job: FetchJob }
   /** The reply to `may-cache` or `no-room`. */
   | { readonly kind: 'answer'; readonly isYes: boolean };

@@ -2,14 +2,14 @@
  * Triggers garbage collection while files are streamed. V8 largely ignores buffers when scheduling it and lets 100 MB
  * accumulate, but a small task has only 32 MB.
  */
-const MOST_BYTES = 4 << 20;
+const GC_INTERVAL_BYTES = 4 << 20;
 
 let passed = 0;
 
 /** Records bytes whose buffers are no longer needed, and collects garbage at the threshold. */
-export function onPassed(bytes: number): void {
+export function hintGarbageCollection(bytes: number): void {
   passed += bytes;
-  if (passed < MOST_BYTES) return;
+  if (passed < GC_INTERVAL_BYTES) return;
   passed = 0;
   // `gc` requires --expose-gc, which fetch-process.ts passes.
   globalThis.gc?.({ type: 'minor' });

@@ -21,13 +21,13 @@ import {
 } from 'node:fs';
 import { DirectoryStack } from '../archive/directory-stack.js';
 import { DiskReserve } from '../archive/disk-reserve.js';
-import { componentsIn, noFileName, shortName } from '../archive/entry-path.js';
+import { splitEntryPath, invalidFileName, shortName } from '../archive/entry-path.js';
 import { isSameFile, resolveDirectory } from '../archive/links.js';
 import { bytesOfPath } from '../archive/raw-name.js';
-import { reasonOf } from '../reason-of.js';
+import { describeSystemError } from '../reason-of.js';
 import { FetchFailure } from './fetch-failure.js';
 import { makeFifo } from './make-fifo.js';
-import { onPassed } from './passing-bytes.js';
+import { hintGarbageCollection } from './passing-bytes.js';
 
 const SANDBOX = 'sandbox';
 const { O_CREAT, O_EXCL, O_NOFOLLOW, O_RDWR } = constants;
@@ -49,7 +49,7 @@ export class SandboxTree {
 
   /** An empty new file, open to write and read; replaces a file or link of that name. The caller closes it. */
   createFile(path: string, mode: number): number {
-    return this.#make(path, (place) => openSync(place, O_CREAT | O_EXCL | O_NOFOLLOW | O_RDWR, mode));
+    return this.#make(path, (location) => openSync(location, O_CREAT | O_EXCL | O_NOFOLLOW | O_RDWR, mode));
   }
 
   /** Writes at `position`, leaving the descriptor's offset at the start for later readers. */
@@ -57,18 +57,18 @@ export class SandboxTree {
     this.#reserve.spend(data.length, 0);
     try {
       writeAt(descriptor, data, position);
-      onPassed(data.length);
+      hintGarbageCollection(data.length);
     } catch (error) {
-      throw new FetchFailure(reasonOf(error), error);
+      throw new FetchFailure(describeSystemError(error), error);
     }
   }
 
   /** Creates a directory, which is always accessible to its owner. */
   makeDirectory(path: string, mode: number): void {
-    const components = componentsIn(SANDBOX, path);
+    const components = splitEntryPath(SANDBOX, path);
     if (components.length === 0) return;
-    const place = this.#locate(path);
-    if (lstatSync(place, { throwIfNoEntry: false })?.isFile() === true) unlinkSync(place);
+    const location = this.#locate(path);
+    if (lstatSync(location, { throwIfNoEntry: false })?.isFile() === true) unlinkSync(location);
     const directory = this.#enter(this.#written, components);
     // A link can lead back to the sandbox itself, whose mode an archive must not change.
     if (directory !== this.#written.root) fchmodSync(directory, (mode & 0o755) | 0o700);
@@ -79,7 +79,7 @@ export class SandboxTree {
     const temporary = `.fifo-${randomUUID()}`;
     await makeFifo(this.#written.root, temporary, (mode & 0o755) | 0o600);
     try {
-      this.makeSecondName(path, temporary);
+      this.makeHardLink(path, temporary);
     } finally {
       this.remove(temporary);
     }
@@ -87,13 +87,13 @@ export class SandboxTree {
 
   /** Creates a symbolic link with any target. */
   makeLink(path: string, target: string): void {
-    this.#make(path, (place) => symlinkSync(bytesOfPath(target), place));
+    this.#make(path, (location) => symlinkSync(bytesOfPath(target), location));
   }
 
   /** Creates a hard link to a file in the sandbox. */
-  makeSecondName(path: string, existing: string): void {
+  makeHardLink(path: string, existing: string): void {
     const source = this.#locate(existing, this.#named);
-    if (!isSameFile(source, this.#locate(path))) this.#make(path, (place) => linkSync(source, place));
+    if (!isSameFile(source, this.#locate(path))) this.#make(path, (location) => linkSync(source, location));
   }
 
   remove(path: string): void {
@@ -111,13 +111,13 @@ export class SandboxTree {
   }
 
   /** Replaces a file, a link or an empty directory of that name. */
-  #make<T>(path: string, make: (place: Buffer) => T): T {
+  #make<T>(path: string, make: (location: Buffer) => T): T {
     this.#reserve.spend(0, 1);
-    const place = this.#locate(path);
+    const location = this.#locate(path);
     try {
-      return makeAnew(place, make);
+      return createOrReplace(location, make);
     } catch (error) {
-      throw new FetchFailure(`cannot make ${shortName(path)}: ${reasonOf(error)}`, error);
+      throw new FetchFailure(`cannot make ${shortName(path)}: ${describeSystemError(error)}`, error);
     }
   }
 
@@ -126,7 +126,7 @@ export class SandboxTree {
     try {
       return stack.enter(resolveDirectory(stack, components, { isRootFileSystem: false }), beforeMaking);
     } catch (error) {
-      throw new FetchFailure(`cannot enter ${shortName(components.join('/'))}: ${reasonOf(error)}`, error);
+      throw new FetchFailure(`cannot enter ${shortName(components.join('/'))}: ${describeSystemError(error)}`, error);
     }
   }
 }
@@ -143,20 +143,20 @@ export function setModified(descriptor: number, secs: number): void {
   futimesSync(descriptor, possible, possible);
 }
 
-function makeAnew<T>(place: Buffer, make: (place: Buffer) => T): T {
+function createOrReplace<T>(location: Buffer, make: (location: Buffer) => T): T {
   try {
-    return make(place);
+    return make(location);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
   }
-  if (lstatSync(place).isDirectory() && readdirSync(place).length === 0) rmdirSync(place);
-  else unlinkSync(place);
-  return make(place);
+  if (lstatSync(location).isDirectory() && readdirSync(location).length === 0) rmdirSync(location);
+  else unlinkSync(location);
+  return make(location);
 }
 
 function splitPath(path: string): readonly [parents: readonly string[], name: string] {
-  const components = componentsIn(SANDBOX, path);
+  const components = splitEntryPath(SANDBOX, path);
   const name = components.at(-1);
-  if (name === undefined) throw noFileName(path);
+  if (name === undefined) throw invalidFileName(path);
   return [components.slice(0, -1), name];
 }

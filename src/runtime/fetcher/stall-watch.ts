@@ -1,15 +1,15 @@
 /** Aborts a download that averages less than one byte per second over `--fetcher-stall-timeout`, as Mesos does. */
 import { formatSpan } from '../../base/text/format.js';
-import { timerDelay } from '../../base/timer-delay.js';
+import { clampTimerDelay } from '../../base/timer-delay.js';
 import { FetchFailure } from './fetch-failure.js';
 
-export class StallWatch {
+export class StallDetector {
   readonly #abort = new AbortController();
   readonly #timer: NodeJS.Timeout;
   #bytes = 0;
 
   constructor(private readonly timeoutMs: number) {
-    this.#timer = setInterval(() => this.#look(), timerDelay(timeoutMs));
+    this.#timer = setInterval(() => this.#check(), clampTimerDelay(timeoutMs));
   }
 
   get signal(): AbortSignal {
@@ -24,7 +24,7 @@ export class StallWatch {
     clearInterval(this.#timer);
   }
 
-  #look(): void {
+  #check(): void {
     const isStalled = this.#bytes < this.timeoutMs / 1000;
     this.#bytes = 0;
     if (isStalled) this.#abort.abort(new FetchFailure(`hardly anything came for ${formatSpan(this.timeoutMs)}`));

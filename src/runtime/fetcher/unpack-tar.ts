@@ -19,7 +19,7 @@ export async function unpackTar(source: Bytes, tree: SandboxTree): Promise<void>
 async function unpackEntry(entry: TarEntry, reader: TarReader, tree: SandboxTree): Promise<void> {
   switch (entry.type) {
     case '1':
-      return tree.makeSecondName(entry.path, entry.linkPath);
+      return tree.makeHardLink(entry.path, entry.linkPath);
     case '2':
       return tree.makeLink(entry.path, entry.linkPath);
     case '5':

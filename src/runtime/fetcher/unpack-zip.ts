@@ -4,10 +4,10 @@ import { pipeline } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { crc32, createInflateRaw, inflateRawSync } from 'node:zlib';
 import type { Bytes } from '../archive/byte-reader.js';
-import { type Packing, unpacked } from '../archive/packing.js';
+import { type Compression, decompress } from '../archive/packing.js';
 import { textOfName } from '../archive/raw-name.js';
 import { FetchFailure } from './fetch-failure.js';
-import { bytesOf } from './fetch-source.js';
+import { readFileRange } from './fetch-source.js';
 import { type SandboxTree, setModified } from './sandbox-tree.js';
 import { findZipData, readPart, readZipDirectory, type ZipEntry } from './zip-directory.js';
 
@@ -16,7 +16,7 @@ const LINK = 0o120000;
 /** Info-ZIP gives this type to a regular file whose content it read from a pipe. */
 const FIFO = 0o010000;
 const PLAIN_KINDS: readonly number[] = [0, 0o100000, 0o040000, LINK, FIFO];
-const COMPRESSION_BY_METHOD: Readonly<Record<number, Packing>> = { 12: 'bzip2', 93: 'zstd', 95: 'xz' };
+const COMPRESSION_BY_METHOD: Readonly<Record<number, Compression>> = { 12: 'bzip2', 93: 'zstd', 95: 'xz' };
 const LZMA_METHOD = 14;
 const LZMA_HEADER_BYTES = 9;
 const MAX_LINK_BYTES = 4096;
@@ -25,12 +25,12 @@ const SMALL_BYTES = 1 << 20;
  * Entries to extract between yields to the event loop. Small files never yield, and the worker must notice if the agent
  * exits.
  */
-const ENTRIES_IN_A_TURN = 64;
+const ENTRIES_PER_TICK = 64;
 
 export async function unpackZip(file: number, fileSize: number, tree: SandboxTree): Promise<void> {
   let count = 0;
   for (const entry of readZipDirectory(file, fileSize)) {
-    if (++count % ENTRIES_IN_A_TURN === 0) await nextTurn();
+    if (++count % ENTRIES_PER_TICK === 0) await nextTurn();
     const name = JSON.stringify(entry.path);
     if (entry.isEncrypted) throw new FetchFailure(`${name} is encrypted`);
     if (!PLAIN_KINDS.includes(entry.mode & KIND))
@@ -84,10 +84,10 @@ function inflated(file: number, fileSize: number, entry: ZipEntry): Bytes {
   if (entry.packedSize === 0) return emptyBytes();
   if (entry.method === 8 && Math.max(entry.packedSize, entry.size) <= SMALL_BYTES)
     return inflateSmall(readPart(file, start, entry.packedSize), entry);
-  const packed = bytesOf(file, start, start + entry.packedSize);
+  const packed = readFileRange(file, start, start + entry.packedSize);
   if (entry.method === 0) return packed;
-  if (entry.method === LZMA_METHOD) return unpacked(asLzmaFile(file, start, entry), 'xz');
-  if (entry.method in COMPRESSION_BY_METHOD) return unpacked(packed, COMPRESSION_BY_METHOD[entry.method]);
+  if (entry.method === LZMA_METHOD) return decompress(asLzmaFile(file, start, entry), 'xz');
+  if (entry.method in COMPRESSION_BY_METHOD) return decompress(packed, COMPRESSION_BY_METHOD[entry.method]);
   if (entry.method !== 8)
     throw new FetchFailure(
       `${JSON.stringify(entry.path)} uses the unsupported zip compression method ${entry.method}: pack it with deflate`,
@@ -101,7 +101,7 @@ async function* asLzmaFile(file: number, start: number, entry: ZipEntry): AsyncG
   const size = Buffer.alloc(8);
   size.writeBigInt64LE(BigInt(entry.hasEndMarker ? -1 : entry.size));
   yield Buffer.concat([readPart(file, start, LZMA_HEADER_BYTES).subarray(-5), size]);
-  yield* bytesOf(file, start + LZMA_HEADER_BYTES, start + entry.packedSize);
+  yield* readFileRange(file, start + LZMA_HEADER_BYTES, start + entry.packedSize);
 }
 
 /** Inflates a small entry synchronously, because a stream would cost more than the data. */

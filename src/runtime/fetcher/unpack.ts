@@ -1,10 +1,10 @@
 /** Unpacks archives and compressed files. The format is detected from the content, because names are unreliable. */
 import { readSync } from 'node:fs';
 import type { Bytes } from '../archive/byte-reader.js';
-import { type Packing, packingOf, unpacked } from '../archive/packing.js';
+import { type Compression, detectCompression, decompress } from '../archive/packing.js';
 import { startsTarArchive, TAR_BLOCK_BYTES } from '../archive/tar-header.js';
 import { FetchFailure } from './fetch-failure.js';
-import { bytesOf } from './fetch-source.js';
+import { readFileRange } from './fetch-source.js';
 import type { SandboxTree } from './sandbox-tree.js';
 import { unpackTar } from './unpack-tar.js';
 import { unpackZip } from './unpack-zip.js';
@@ -22,19 +22,19 @@ const ZIP: readonly string[] = ['504b0304', '504b0506'];
 export async function unpackArchive(file: OpenFile, tree: SandboxTree): Promise<void> {
   const format = formatOf(file);
   if (format === 'zip') await unpackZip(file.descriptor, file.size, tree);
-  else await unpackTar(unpacked(bytesOf(file.descriptor), format), tree);
+  else await unpackTar(decompress(readFileRange(file.descriptor), format), tree);
 }
 
 /** Streams the decompressed content of a gzip file. */
 export function gunzipped(file: OpenFile): Bytes {
   if (formatOf(file) !== 'gzip') throw new FetchFailure('it is not packed with gzip');
-  return unpacked(bytesOf(file.descriptor), 'gzip');
+  return decompress(readFileRange(file.descriptor), 'gzip');
 }
 
-function formatOf({ descriptor, size }: OpenFile): Packing | 'zip' | undefined {
+function formatOf({ descriptor, size }: OpenFile): Compression | 'zip' | undefined {
   const head = Buffer.alloc(TAR_BLOCK_BYTES);
   readSync(descriptor, head, 0, head.length, 0);
   if (ZIP.includes(head.toString('hex', 0, 4))) return 'zip';
   // A self-extracting zip archive starts with a program.
-  return packingOf(head) ?? (!startsTarArchive(head) && hasZipDirectory(descriptor, size) ? 'zip' : undefined);
+  return detectCompression(head) ?? (!startsTarArchive(head) && hasZipDirectory(descriptor, size) ? 'zip' : undefined);
 }

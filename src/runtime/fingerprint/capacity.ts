@@ -27,7 +27,7 @@ export interface MachineCapacity {
 }
 
 /** The CPUs and memory (MB) that the agent previously advertised. */
-export interface ToldValues {
+export interface AdvertisedResources {
   readonly cpus: number;
   readonly mem: number;
 }
@@ -42,22 +42,22 @@ export function usableMemBytes({ limits, memTotalBytes }: MachineCapacity): numb
 }
 
 /**
- * Returns detected resources by name, in --resources syntax. Previously advertised values (`told`) are retained while
+ * Returns detected resources by name, in --resources syntax. Previously advertised values (`advertised`) are retained while
  * the host can provide them.
  */
-export function detectedValues(capacity: MachineCapacity, told?: ToldValues): ReadonlyMap<string, string> {
+export function detectedValues(capacity: MachineCapacity, advertised?: AdvertisedResources): ReadonlyMap<string, string> {
   const { gpus = 0, memTotalBytes, onlineCpus = DEFAULT_CPUS } = capacity;
   return new Map([
-    ['cpus', String(stay(told?.cpus, onlineCpus) ?? usableCpus(capacity))],
-    ['mem', String(stay(told?.mem, offeredMemMb(memTotalBytes)) ?? offeredMemMb(usableMemBytes(capacity)))],
+    ['cpus', String(retainIfFits(advertised?.cpus, onlineCpus) ?? usableCpus(capacity))],
+    ['mem', String(retainIfFits(advertised?.mem, offeredMemMb(memTotalBytes)) ?? offeredMemMb(usableMemBytes(capacity)))],
     ['disk', String(offeredDiskMb(capacity.workDirDiskBytes))],
     ['ports', DEFAULT_PORTS],
     ...(gpus === 0 ? [] : [['gpus', String(gpus)] as const]),
   ]);
 }
 
-function stay(told: number | undefined, most: number): number | undefined {
-  return told !== undefined && told > 0 && told <= most ? told : undefined;
+function retainIfFits(advertised: number | undefined, max: number): number | undefined {
+  return advertised !== undefined && advertised > 0 && advertised <= max ? advertised : undefined;
 }
 
 function least(...figures: readonly (number | undefined)[]): number | undefined {
@@ -105,9 +105,9 @@ export function offeredDiskMb(totalBytes: number | undefined): number {
 export function missingResources(
   capacity: MachineCapacity,
   listedNames: ReadonlySet<string>,
-  told?: ToldValues,
+  advertised?: AdvertisedResources,
 ): string {
-  return [...detectedValues(capacity, told)]
+  return [...detectedValues(capacity, advertised)]
     .filter(([name]) => !listedNames.has(name))
     .map(([name, value]) => `${name}:${value}`)
     .join(';');

@@ -5,7 +5,7 @@
 import { readFile } from 'node:fs/promises';
 import { type CgroupHierarchy, findCgroupHierarchy } from '../cgroups/hierarchy.js';
 
-export interface CgroupFacts {
+export interface CgroupLayout {
   /** unified: v2 alone; hybrid: v2 beside v1 hierarchies that hold controllers; legacy: v1 alone. */
   readonly layout: 'unified' | 'hybrid' | 'legacy' | 'none';
   /** Where the v2 tree is mounted. */
@@ -30,7 +30,7 @@ export interface CgroupSources {
   readonly ownCgroup: string;
 }
 
-export async function readCgroupFacts(): Promise<CgroupFacts> {
+export async function readCgroupLayout(): Promise<CgroupLayout> {
   const [hierarchy, mountinfo, cgroups, ownCgroup] = await Promise.all([
     findCgroupHierarchy().catch(() => undefined),
     readOrEmpty('/proc/self/mountinfo'),
@@ -40,8 +40,8 @@ export async function readCgroupFacts(): Promise<CgroupFacts> {
   return describeCgroups({ hierarchy, mountinfo, cgroups, ownCgroup });
 }
 
-/** Pure part of `readCgroupFacts`. */
-export function describeCgroups({ hierarchy, mountinfo, cgroups, ownCgroup }: CgroupSources): CgroupFacts {
+/** Pure part of `readCgroupLayout`. */
+export function describeCgroups({ hierarchy, mountinfo, cgroups, ownCgroup }: CgroupSources): CgroupLayout {
   const v1Controllers = heldByV1(cgroups);
   const hasV1 = mountinfo.split('\n').some((line) => fileSystemType(line) === 'cgroup');
   const v2Only = v1Controllers.length === 0 ? 'unified' : 'hybrid';

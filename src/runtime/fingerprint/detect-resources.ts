@@ -8,7 +8,7 @@ import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { readTextFile } from '../../base/system/read-text.js';
 import { parseResourceList } from '../../offers/resources/resource-text.js';
 import { Resources } from '../../offers/resources/resources.js';
-import { type MachineCapacity, missingResources, type ToldValues } from './capacity.js';
+import { type MachineCapacity, missingResources, type AdvertisedResources } from './capacity.js';
 
 export interface DetectResourcesOptions {
   /** Value of --resources: text form, JSON array, or file:// with either; undefined: detect everything. */
@@ -17,7 +17,7 @@ export interface DetectResourcesOptions {
   readonly defaultRole: string;
   readonly capacity: MachineCapacity;
   /** Previously advertised values to retain. Undefined detects them again. */
-  readonly told?: ToldValues | undefined;
+  readonly told?: AdvertisedResources | undefined;
 }
 
 export async function detectResources(options: DetectResourcesOptions): Promise<Resources | Rejection> {

@@ -13,7 +13,7 @@ import { countCpus, parseCpuList } from './cpu-list.js';
 import { findTaskLimits, type TaskLimits } from './task-limits.js';
 
 /** For display only; nothing is decided by them. */
-export interface MachineFacts {
+export interface HostDescription {
   readonly hostname: string;
   /** "6.1.0-25-amd64" */
   readonly kernelRelease: string;
@@ -56,7 +56,7 @@ function readText(path: string): string | undefined {
   }
 }
 
-export async function readMachineFacts(): Promise<MachineFacts> {
+export async function readHostDescription(): Promise<HostDescription> {
   const { cpu, osInfo } = await import('./system-information.js');
   const [processor, system, onlineCpus] = await Promise.all([
     withDeadline(cpu()),

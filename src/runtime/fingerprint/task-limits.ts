@@ -4,7 +4,7 @@
  * cgroups(7), cpuset(7).
  */
 import { join } from 'node:path';
-import { ancestors, type CgroupMount, ownDir, parseMountinfo } from '../cgroups/hierarchy.js';
+import { ancestors, type CgroupMount, ownCgroupDir, parseMountinfo } from '../cgroups/hierarchy.js';
 import { type CpuRange, commonCpus, countCpus, formatCpuList, parseCpuList } from './cpu-list.js';
 
 export interface Limit {
@@ -36,7 +36,7 @@ interface Chain extends Pick<CgroupMount, 'version' | 'options'> {
 export function findTaskLimits(sources: LimitSources): TaskLimits {
   const ownCgroups = sources.readText('/proc/self/cgroup') ?? '';
   const mounts = parseMountinfo(sources.readText('/proc/self/mountinfo') ?? '');
-  const own = mounts.map((mount): Chain => ({ ...mount, dirs: ancestors(mount.path, ownDir(mount, ownCgroups)) }));
+  const own = mounts.map((mount): Chain => ({ ...mount, dirs: ancestors(mount.path, ownCgroupDir(mount, ownCgroups)) }));
   const { containersDir } = sources;
   const mount = mounts.findLast(({ path, version }) => version === 2 && containersDir?.startsWith(`${path}/`));
   const elsewhere: Chain | undefined =

@@ -3,18 +3,18 @@
  * kernel change cannot silently remove limits. Pure.
  */
 import { MesoError } from '../../base/error.js';
-import { describeLosses } from './losses.js';
+import { describeMissingIsolation } from './losses.js';
 import { DEFAULT_ISOLATION } from './names.js';
-import { type MachineFacts, requireIsolation, type StrongestIsolation, strongestIsolation } from './requirements.js';
+import { type IsolationProbeResults, requireIsolation, type StrongestIsolation, strongestIsolation } from './requirements.js';
 
 /** `before`: what the agent ran with last; empty for a new one. Throws ISOLATION_MISSING. */
-export function chooseIsolation(facts: MachineFacts, before: readonly string[]): StrongestIsolation {
+export function chooseIsolation(facts: IsolationProbeResults, before: readonly string[]): StrongestIsolation {
   const strongest = strongestIsolation(facts);
   // Throws an error that lists the missing prerequisites.
   if (strongest.isolation.length === 0) requireIsolation(DEFAULT_ISOLATION, facts);
   const lost = strongest.reduced.filter(({ isolator }) => before.includes(isolator));
   if (lost.length === 0) return strongest;
-  const reasons = lost.map(({ isolator, why }) => `${describeLosses([isolator])}: ${why}`);
+  const reasons = lost.map(({ isolator, why }) => `${describeMissingIsolation([isolator])}: ${why}`);
   throw new MesoError(
     'ISOLATION_MISSING',
     `tasks of this agent were isolated better than this machine can do now:\n  ${reasons.join('\n  ')}\nName the isolation to go on without.`,

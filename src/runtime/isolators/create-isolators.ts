@@ -4,7 +4,7 @@ import type { MachineDevice } from '../devices/allowed-devices.js';
 import type { SeccompProfiles } from '../seccomp/profiles.js';
 import type { VolumeDrivers } from '../volumes/drivers/volume-drivers.js';
 import type { SecretFiles } from '../volumes/secret-files.js';
-import type { Watches } from '../watches.js';
+import type { ResourceMonitors } from '../watches.js';
 import { cgroupsCpu } from './cgroups-cpu.js';
 import { cgroupsCpuset } from './cgroups-cpuset.js';
 import { cgroupsDevices } from './cgroups-devices.js';
@@ -58,7 +58,7 @@ export interface IsolatorSettings extends CapabilitySettings, IpcSettings, PidSe
   /** Cgroup v1 mounts to hide on a hybrid host. See `cgroups/hierarchy.ts`. */
   readonly v1MountsAboveOwn?: readonly string[] | undefined;
   readonly secretFiles: SecretFiles;
-  readonly watches?: Watches | undefined;
+  readonly watches?: ResourceMonitors | undefined;
   /** Undefined unless linux/seccomp is enabled. */
   readonly seccompProfiles?: SeccompProfiles | undefined;
   /** undefined: all containers use the host's network. */

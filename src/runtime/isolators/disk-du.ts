@@ -2,18 +2,18 @@
  * disk/du: measures sandboxes and writable layers, but not volumes, and kills containers over quota with
  * --enforce-container-disk-quota. See docs/protocol.md#isolators.
  */
-import { type DiskExcess, type DiskWatch, quotaOf } from '../disk/disk-watch.js';
+import { type DiskExcess, type DiskUsageMonitor, quotaOf } from '../disk/disk-watch.js';
 import { type Isolator, isolator, type Limitation } from './isolator.js';
-import { watching } from './watching.js';
+import { pollingIsolator } from './watching.js';
 
 const BYTES_PER_MB = 1024 * 1024;
 
-export function diskDu(watch: DiskWatch | undefined): Isolator {
+export function diskDu(watch: DiskUsageMonitor | undefined): Isolator {
   if (watch === undefined) return isolator('disk/du', {});
-  return watching('disk/du', watch.containers, diskLimitation, { usage: diskStatistics(watch) });
+  return pollingIsolator('disk/du', watch.containers, diskLimitation, { usage: diskStatistics(watch) });
 }
 
-export function diskStatistics(watch: DiskWatch): Isolator['usage'] {
+export function diskStatistics(watch: DiskUsageMonitor): Isolator['usage'] {
   return ({ containerId, resources }) => {
     const used = watch.usedBytes(containerId);
     return Promise.resolve(used === undefined ? {} : { disk_used_bytes: used, disk_limit_bytes: quotaOf(resources) });

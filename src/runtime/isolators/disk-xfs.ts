@@ -3,19 +3,19 @@
  * are to be killed for exceeding it (--xfs-kill-containers). See docs/protocol.md#isolators.
  */
 import type { ContainerSpec } from '../containerizer.js';
-import { type DiskWatch, quotaOf } from '../disk/disk-watch.js';
-import type { Projects } from '../disk/projects.js';
-import { sandboxAround } from '../sandbox/paths.js';
+import { type DiskUsageMonitor, quotaOf } from '../disk/disk-watch.js';
+import type { QuotaProjectAllocator } from '../disk/projects.js';
+import { parentSandboxDir } from '../sandbox/paths.js';
 import { diskLimitation, diskStatistics } from './disk-du.js';
 import { type ContainerResources, type Isolator, isolator } from './isolator.js';
-import { watching } from './watching.js';
+import { pollingIsolator } from './watching.js';
 
 /** Space allowed above the quota, so that the excess is detected and the container killed. */
 const HEADROOM_BYTES = 10 * 1024 * 1024;
 
 export interface ProjectWatch {
-  readonly watch: DiskWatch;
-  readonly projects: Projects;
+  readonly watch: DiskUsageMonitor;
+  readonly projects: QuotaProjectAllocator;
   /** Whether exceeding the quota fails the write or kills the container. Undefined disables enforcement. */
   readonly onExcess: 'refuse' | 'kill' | undefined;
 }
@@ -23,7 +23,7 @@ export interface ProjectWatch {
 export function diskXfs(settings: ProjectWatch | undefined): Isolator {
   if (settings === undefined) return isolator('disk/xfs', {});
   const { onExcess, projects, watch } = settings;
-  const watched = watching('disk/xfs', watch.containers, diskLimitation, { usage: diskStatistics(watch) });
+  const watched = pollingIsolator('disk/xfs', watch.containers, diskLimitation, { usage: diskStatistics(watch) });
   const limit = async (containerId: string, resources: ContainerResources) => {
     const quota = quotaOf(resources);
     const headroom = onExcess === 'kill' ? HEADROOM_BYTES : 0;
@@ -36,7 +36,7 @@ export function diskXfs(settings: ProjectWatch | undefined): Isolator {
       return limit(containerId, { requests, limits });
     }
     if (within.size !== undefined && !projects.has(within.containerId)) {
-      await projects.assign(within.containerId, [sandboxAround(sandboxDir)]);
+      await projects.assign(within.containerId, [parentSandboxDir(sandboxDir)]);
       await limit(within.containerId, within.size);
     }
     // Track a group task's sandbox separately, so that it is not charged to the group after the task exits.
@@ -45,9 +45,9 @@ export function diskXfs(settings: ProjectWatch | undefined): Isolator {
   };
   return {
     ...watched,
-    async prepare(spec, cgroups, surroundings) {
+    async prepare(spec, cgroups, context) {
       await assign(spec);
-      return watched.prepare(spec, cgroups, surroundings);
+      return watched.prepare(spec, cgroups, context);
     },
     async update(container, resources) {
       await watched.update(container, resources);

@@ -1,23 +1,23 @@
 /** docker/volume: directories that Docker's volume drivers mount, for the containers that ask for them (volumes/drivers). */
 import type * as mesos from '../../wire/gen/mesos.js';
-import { giveEmpty } from '../volumes/drivers/give-empty.js';
+import { chownIfEmpty } from '../volumes/drivers/give-empty.js';
 import type { VolumeDrivers } from '../volumes/drivers/volume-drivers.js';
-import { wantedVolume } from '../volumes/drivers/wanted-volumes.js';
+import { parseDriverVolume } from '../volumes/drivers/wanted-volumes.js';
 import { type Isolator, isolator } from './isolator.js';
 
 export function dockerVolume(drivers: VolumeDrivers): Isolator {
   return isolator('docker/volume', {
-    async prepare({ containerId, containerInfo }, _cgroups, surroundings) {
+    async prepare({ containerId, containerInfo }, _cgroups, context) {
       const asked = (containerInfo?.volumes ?? []).filter(isOfDriver);
       if (asked.length === 0) return {};
       const directories = await drivers.provide(
         containerId,
-        asked.map(({ source }) => wantedVolume(source.docker_volume)),
-        surroundings?.signal,
+        asked.map(({ source }) => parseDriverVolume(source.docker_volume)),
+        context?.signal,
       );
-      const owner = surroundings?.owner;
+      const owner = context?.owner;
       if (owner !== undefined && owner.uid !== 0)
-        await Promise.all(directories.map((directory) => giveEmpty(directory, owner)));
+        await Promise.all(directories.map((directory) => chownIfEmpty(directory, owner)));
       return { volumeSources: new Map(asked.map((volume, at) => [volume, directories[at] ?? ''])) };
     },
     cleanup: (containerId) => drivers.giveBack(containerId),

@@ -8,7 +8,7 @@ import type { MountStep, RootPlan } from '../launcher/launch-plan.js';
 import { isBelow } from '../path-below.js';
 import { MS_BIND, MS_NODEV, MS_NOEXEC, MS_NOSUID, MS_RDONLY, MS_REC } from './clone-flags.js';
 import { type Isolator, isolator, type LaunchContribution } from './isolator.js';
-import { ownMemory } from './namespaces-ipc.js';
+import { privateShmMount } from './namespaces-ipc.js';
 
 const LOCKED = MS_NOSUID | MS_NODEV | MS_NOEXEC;
 const DEVICES = ['null', 'zero', 'full', 'random', 'urandom', 'tty'].map((name) => `/dev/${name}`);
@@ -24,24 +24,24 @@ const READ_ONLY = ['/proc/bus', '/proc/fs', '/proc/irq', '/proc/sys', '/proc/sys
 const HIDDEN_DIRS = ['/proc/acpi', '/proc/asound', '/proc/scsi', '/sys/firmware'];
 const HIDDEN_FILES = ['kcore', 'keys', 'key-users', 'latency_stats', 'sched_debug', 'timer_list', 'timer_stats'];
 
-interface Surroundings {
+interface FilesystemSettings {
   readonly isAgentRoot: boolean;
   /** Whether namespaces/ipc is enabled and mounts /dev/shm. */
   readonly hasIpc: boolean;
 }
 
-export function filesystemLinux(surroundings: Surroundings): Isolator {
+export function filesystemLinux(context: FilesystemSettings): Isolator {
   return isolator('filesystem/linux', {
-    prepare: async (spec) => (spec.root === undefined ? {} : surroundingsOf(spec, surroundings)),
+    prepare: async (spec) => (spec.root === undefined ? {} : rootContribution(spec, context)),
   });
 }
 
-function surroundingsOf(spec: ContainerSpec, { hasIpc, isAgentRoot }: Surroundings): LaunchContribution {
+function rootContribution(spec: ContainerSpec, { hasIpc, isAgentRoot }: FilesystemSettings): LaunchContribution {
   return {
     mounts: [
       ...(isAgentRoot ? [] : FOREIGN_SYS),
       ...kernelMounts(isAgentRoot),
-      ...(hasIpc ? [] : [ownMemory(spec, {})]),
+      ...(hasIpc ? [] : [privateShmMount(spec, {})]),
       { ...bind(spec.sandboxDir, SANDBOX_IN_ROOT, MS_REC), inside: '' },
     ],
     devices: DEVICES,

@@ -8,7 +8,7 @@ import type { CgroupWrite } from '../cgroups/cgroup.js';
 import { type HugetlbLimits, hugetlbWrites, pageSizeName } from '../cgroups/hugetlb.js';
 import { type IoLimits, ioWrites } from '../cgroups/io.js';
 import type { ContainerSpec } from '../containerizer.js';
-import { numbersOf } from '../devices/device-number.js';
+import { splitDeviceNumber } from '../devices/device-number.js';
 import { commonCpus, countCpus, parseCpuList } from '../fingerprint/cpu-list.js';
 import type { LaunchContribution } from './isolator.js';
 import type { IsolatorName } from './names.js';
@@ -45,7 +45,7 @@ export function readFixedLimits(isolation: readonly IsolatorName[], settings: Fi
 }
 
 /** Applies the writes to the task group's cgroup if there is one, otherwise to the container's. */
-export function limitsWithAll({ within }: ContainerSpec, writes: readonly CgroupWrite[] = []): LaunchContribution {
+export function groupWideLimits({ within }: ContainerSpec, writes: readonly CgroupWrite[] = []): LaunchContribution {
   return within?.size === undefined ? { cgroupWrites: writes } : { outerCgroupWrites: writes };
 }
 
@@ -58,7 +58,7 @@ function requireCpus(text: string): string {
 
 /** Returns MAJOR:MINOR of the whole disk, because the kernel cannot limit partitions. */
 function findDisk(directory: string): string {
-  const { major, minor } = numbersOf(statSync(directory).dev);
+  const { major, minor } = splitDeviceNumber(statSync(directory).dev);
   const device = `/sys/dev/block/${major}:${minor}`;
   // `join` would collapse `..` before the symbolic link is resolved.
   if (existsSync(`${device}/partition`)) return readFileSync(`${device}/../dev`, 'utf8').trim();

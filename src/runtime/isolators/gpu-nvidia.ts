@@ -5,7 +5,7 @@
 import { basename } from 'node:path';
 import type { ContainerSpec } from '../containerizer.js';
 import type { MachineDevice } from '../devices/allowed-devices.js';
-import type { GpuShares } from '../devices/gpu-shares.js';
+import type { GpuAllocator } from '../devices/gpu-shares.js';
 import type { Gpu, NvidiaDriver } from '../devices/nvidia.js';
 import { driverVariables } from '../devices/nvidia-files.js';
 import type { MountStep } from '../launcher/launch-plan.js';
@@ -14,7 +14,7 @@ import { type Isolator, isolator, type LaunchContribution } from './isolator.js'
 
 export interface GpuSettings {
   readonly control: NvidiaDriver['control'];
-  readonly shares: GpuShares;
+  readonly shares: GpuAllocator;
   /** The files of the driver, for containers with an image. */
   readonly driverMounts: readonly MountStep[];
 }
@@ -29,7 +29,7 @@ export function gpuNvidia(settings: GpuSettings | undefined): Isolator {
   });
 }
 
-async function gpusFor({ containerId, requests, within }: ContainerSpec, shares: GpuShares): Promise<readonly Gpu[]> {
+async function gpusFor({ containerId, requests, within }: ContainerSpec, shares: GpuAllocator): Promise<readonly Gpu[]> {
   if (within !== undefined && within.size === undefined) return shares.find(within.containerId);
   const { gpus = 0 } = requests;
   return gpus === 0 ? [] : shares.take(containerId, gpus);

@@ -68,19 +68,19 @@ export interface RootContribution {
 }
 
 /** Information available after a container has terminated. */
-export interface ContainerEnd {
+export interface ContainerExitInfo {
   readonly memory?: MemoryRecord | undefined;
 }
 
 /** Directories of cgroups, absolute. */
-export interface CgroupPlace {
+export interface CgroupPaths {
   readonly own: string;
   /** The parent container's cgroup. */
   readonly outer?: string | undefined;
 }
 
 /** Context of a launch in preparation. */
-export interface LaunchSurroundings {
+export interface IsolatorLaunchContext {
   /** The task's user. */
   readonly owner: Owner;
   /** Aborted if the container is destroyed, to cancel waits for external programs. */
@@ -104,7 +104,7 @@ export interface IsolatedContainer {
 
 export interface RunningContainer extends IsolatedContainer {
   /** Resolves when all processes of the container have exited. */
-  readonly ended: Promise<ContainerEnd>;
+  readonly ended: Promise<ContainerExitInfo>;
 }
 
 export type Limitation = NonNullable<ContainerTermination['limitation']>;
@@ -116,9 +116,9 @@ export interface Isolator {
   recover(container: IsolatedContainer): Promise<void>;
   /**
    * Called before the container is created. Throws LAUNCH_FAILED to reject it. `cgroups` is undefined without cgroups.
-   * `surroundings` is undefined if only the limits are needed, without a launch.
+   * `context` is undefined if only the limits are needed, without a launch.
    */
-  prepare(spec: ContainerSpec, cgroups?: CgroupPlace, surroundings?: LaunchSurroundings): Promise<LaunchContribution>;
+  prepare(spec: ContainerSpec, cgroups?: CgroupPaths, context?: IsolatorLaunchContext): Promise<LaunchContribution>;
   /** Called when the first process exists and is waiting to exec. */
   isolate(container: IsolatedContainer): Promise<void>;
   /** Settles with a limitation when the container hit one, with undefined once it ended without. Never rejects. */
@@ -136,7 +136,7 @@ export interface Isolator {
 }
 
 /** Creates an isolator whose omitted hooks do nothing. */
-export function isolator(name: Isolator['name'], verbs: Partial<Omit<Isolator, 'name'>>): Isolator {
+export function isolator(name: Isolator['name'], hooks: Partial<Omit<Isolator, 'name'>>): Isolator {
   return {
     name,
     recover: () => Promise.resolve(),
@@ -148,11 +148,11 @@ export function isolator(name: Isolator['name'], verbs: Partial<Omit<Isolator, '
     usage: () => Promise.resolve({}),
     status: () => Promise.resolve({}),
     cleanup: () => Promise.resolve(),
-    ...verbs,
+    ...hooks,
   };
 }
 
 /** Creates the LAUNCH_FAILED error with which an isolator rejects a container. */
-export function refusal(why: string): MesoError {
+export function launchFailedError(why: string): MesoError {
   return new MesoError('LAUNCH_FAILED', why);
 }

@@ -4,15 +4,15 @@
  */
 import type * as mesos from '../../wire/gen/mesos.js';
 import {
-  CAPABILITIES_IN_ROOT,
+  DEFAULT_IMAGE_CAPABILITIES,
   type CapabilityName,
   capabilitiesNamed,
   capabilitySet,
   describeCapabilities,
-  isWithin,
+  isCapabilitySubset,
 } from '../capability-sets.js';
 import type { Privileges } from '../launcher/launch-plan.js';
-import { type Isolator, isolator, refusal } from './isolator.js';
+import { type Isolator, isolator, launchFailedError } from './isolator.js';
 
 export interface CapabilitySettings {
   /** Default for tasks that request none (--effective-capabilities). */
@@ -42,23 +42,23 @@ export function linuxCapabilities(settings: CapabilitySettings): Isolator {
 
 function choose(asked: mesos.LinuxInfo, hasImage: boolean, { most, own, usual }: Limits): Privileges['capabilities'] {
   if (asked.capability_info !== undefined && asked.effective_capabilities !== undefined)
-    throw refusal("Only one of 'capability_info' or 'effective_capabilities' is allowed");
+    throw launchFailedError("Only one of 'capability_info' or 'effective_capabilities' is allowed");
   const effective = setOf(asked.effective_capabilities ?? asked.capability_info);
   const bounding = setOf(asked.bounding_capabilities);
   for (const set of [effective, bounding]) if (set !== undefined && most !== undefined) checkWithin(set, most);
-  const bound = bounding ?? usualBound(effective ?? usual, most, hasImage);
+  const bound = bounding ?? defaultBoundingSet(effective ?? usual, most, hasImage);
   if (bound === undefined) return undefined;
   if (effective !== undefined) checkWithin(effective, bound);
   // A narrower bounding set trims the default effective set and requests nothing more.
   const chosen = effective ?? (usual && usual & bound);
-  if (chosen !== undefined && !isWithin(chosen, own))
-    throw refusal(`the agent itself lacks these capabilities: ${describeCapabilities(chosen & ~own)}`);
+  if (chosen !== undefined && !isCapabilitySubset(chosen, own))
+    throw launchFailedError(`the agent itself lacks these capabilities: ${describeCapabilities(chosen & ~own)}`);
   return { bounding: bound, effective: chosen };
 }
 
-function usualBound(effective: bigint | undefined, most: bigint | undefined, hasImage: boolean): bigint | undefined {
+function defaultBoundingSet(effective: bigint | undefined, most: bigint | undefined, hasImage: boolean): bigint | undefined {
   if (!hasImage) return most ?? effective;
-  return effective ?? (most && most & capabilitySet(CAPABILITIES_IN_ROOT));
+  return effective ?? (most && most & capabilitySet(DEFAULT_IMAGE_CAPABILITIES));
 }
 
 function setOf(info: mesos.CapabilityInfo | undefined): bigint | undefined {
@@ -66,8 +66,8 @@ function setOf(info: mesos.CapabilityInfo | undefined): bigint | undefined {
 }
 
 function checkWithin(set: bigint, bound: bigint): void {
-  if (!isWithin(set, bound))
-    throw refusal(
+  if (!isCapabilitySubset(set, bound))
+    throw launchFailedError(
       `Requested capabilities '${describeCapabilities(set)}', but only '${describeCapabilities(bound)}' are allowed`,
     );
 }

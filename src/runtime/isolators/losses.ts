@@ -13,6 +13,6 @@ const LOSS_OF: Readonly<Partial<Record<IsolatorName, string>>> = {
 };
 
 /** `cgroups/mem (no memory limit), cgroups/pids (no limit of processes)` */
-export function describeLosses(isolators: readonly IsolatorName[]): string {
+export function describeMissingIsolation(isolators: readonly IsolatorName[]): string {
   return isolators.map((isolator) => `${isolator} (${LOSS_OF[isolator] ?? 'reduced'})`).join(', ');
 }

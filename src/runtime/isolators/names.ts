@@ -78,7 +78,7 @@ const ALIASES: ReadonlyMap<string, readonly IsolatorName[]> = new Map<string, re
 ]);
 
 /** Isolators of Mesos that this version does not have. */
-const LATER: ReadonlySet<string> = new Set([
+const UNIMPLEMENTED: ReadonlySet<string> = new Set([
   'appc/runtime',
   'cgroups/net_cls',
   'cgroups/net_prio',
@@ -89,7 +89,7 @@ const LATER: ReadonlySet<string> = new Set([
 ]);
 
 /** Dependencies between isolators. Without `other`, the isolator would be ineffective. */
-const NEEDS: Readonly<Partial<Record<IsolatorName, { readonly other: IsolatorName; readonly why: string }>>> = {
+const DEPENDENCIES: Readonly<Partial<Record<IsolatorName, { readonly other: IsolatorName; readonly why: string }>>> = {
   'namespaces/pid': { other: 'namespaces/mnt', why: 'tasks would see the processes of the host in /proc' },
   'namespaces/ipc': { other: 'namespaces/mnt', why: 'tasks would share /dev/shm with the host' },
   'namespaces/cgroup': { other: 'namespaces/mnt', why: "tasks would see the host's cgroups" },
@@ -117,7 +117,7 @@ export function parseIsolation(
   }
   if (named.length < names.length) for (const name of auto) chosen.add(name);
   for (const name of chosen) {
-    const need = NEEDS[name];
+    const need = DEPENDENCIES[name];
     if (need !== undefined && !chosen.has(need.other))
       return reject('invalid', `--isolation: ${name} needs ${need.other}, else ${need.why}`);
   }
@@ -126,7 +126,7 @@ export function parseIsolation(
 
 function unknownIsolator(name: string): string {
   const known = [...ISOLATORS, ...ALIASES.keys()].join(', ');
-  return LATER.has(name)
+  return UNIMPLEMENTED.has(name)
     ? `--isolation: this version of mesoctl does not have the Mesos isolator "${name}" yet; it has ${known}`
     : `--isolation: unknown isolator "${name}"; known are ${known}`;
 }

@@ -12,7 +12,7 @@ import { CLONE_NEWCGROUP, MS_BIND, MS_NODEV, MS_NOEXEC, MS_NOSUID, MS_RDONLY } f
 import { type Isolator, isolator } from './isolator.js';
 
 /** The cgroup mount point in a container with an image, regardless of the host's. */
-const USUAL_PLACE = '/sys/fs/cgroup';
+const STANDARD_MOUNT_POINT = '/sys/fs/cgroup';
 
 /**
  * `target` is the cgroup v2 mount point, or undefined without cgroups. `unmounts` lists the v1 mounts in which a task
@@ -22,7 +22,7 @@ const USUAL_PLACE = '/sys/fs/cgroup';
 export function namespacesCgroup(target: string | undefined, unmounts: readonly string[] = []): Isolator {
   return isolator('namespaces/cgroup', {
     prepare(spec, cgroups) {
-      const namespace = { cloneFlags: CLONE_NEWCGROUP, unmounts: unmounts.filter((path) => !isAskedFor(spec, path)) };
+      const namespace = { cloneFlags: CLONE_NEWCGROUP, unmounts: unmounts.filter((path) => !overlapsHostVolume(spec, path)) };
       if (target === undefined || cgroups === undefined) return Promise.resolve(namespace);
       const source = hasOwnLimits(spec) ? cgroups.own : (cgroups.outer ?? cgroups.own);
       // A bind: the kernel refuses a second cgroup2 over the first one.
@@ -30,13 +30,13 @@ export function namespacesCgroup(target: string | undefined, unmounts: readonly 
       const viewAt = (place: string): MountStep => ({ source, target: place, type: '', flags, data: '' });
       const overMachine = [viewAt(target)];
       if (spec.root === undefined) return Promise.resolve({ ...namespace, mounts: overMachine });
-      return Promise.resolve({ ...namespace, mounts: [viewAt(USUAL_PLACE)], hiding: overMachine });
+      return Promise.resolve({ ...namespace, mounts: [viewAt(STANDARD_MOUNT_POINT)], hiding: overMachine });
     },
   });
 }
 
 /** Whether a host volume overlaps `mount`. Such a mount must stay, or a monitoring task would get an empty volume. */
-function isAskedFor({ containerInfo }: ContainerSpec, mount: string): boolean {
+function overlapsHostVolume({ containerInfo }: ContainerSpec, mount: string): boolean {
   const sources = (containerInfo?.volumes ?? [])
     .flatMap((volume) => hostPathOf(volume) ?? [])
     .map((path) => resolve('/', path));

@@ -7,7 +7,7 @@ import type { ContainerSpec } from '../containerizer.js';
 import type { MountStep } from '../launcher/launch-plan.js';
 import { isBelow } from '../path-below.js';
 import { CLONE_NEWIPC, MS_BIND, MS_NODEV, MS_NOEXEC, MS_NOSUID } from './clone-flags.js';
-import { type Isolator, isolator, type LaunchContribution, refusal } from './isolator.js';
+import { type Isolator, isolator, type LaunchContribution, launchFailedError } from './isolator.js';
 
 export interface IpcSettings {
   /** Default size of /dev/shm. Undefined means half of the host's memory. */
@@ -28,22 +28,22 @@ export function namespacesIpc(settings: IpcSettings): Isolator {
   return isolator('namespaces/ipc', {
     prepare: async (spec) => {
       if (spec.containerInfo?.linux_info?.ipc_mode === 'SHARE_PARENT') return shareWithAgent(spec, settings, queues);
-      const mounts = [ownMemory(spec, settings), ...queues];
+      const mounts = [privateShmMount(spec, settings), ...queues];
       const overMachine = hasMemory ? mounts : queues;
       if (spec.root !== undefined) return { cloneFlags: CLONE_NEWIPC, mounts, hiding: overMachine };
       if (isBelow(spec.sandboxDir, SHM))
-        throw refusal(`the sandbox is below ${SHM}, which namespaces/ipc replaces: use another work dir`);
+        throw launchFailedError(`the sandbox is below ${SHM}, which namespaces/ipc replaces: use another work dir`);
       return { cloneFlags: CLONE_NEWIPC, mounts: overMachine };
     },
   });
 }
 
 /** Returns the mount of a private /dev/shm. */
-export function ownMemory({ containerInfo, docker }: ContainerSpec, { defaultShmSizeBytes }: IpcSettings): MountStep {
+export function privateShmMount({ containerInfo, docker }: ContainerSpec, { defaultShmSizeBytes }: IpcSettings): MountStep {
   const { ipc_mode: mode, shm_size: asked } = containerInfo?.linux_info ?? {};
-  if (asked !== undefined && mode !== 'PRIVATE') throw refusal('linux_info.shm_size needs ipc_mode PRIVATE');
+  if (asked !== undefined && mode !== 'PRIVATE') throw launchFailedError('linux_info.shm_size needs ipc_mode PRIVATE');
   // tmpfs treats size 0 as unlimited.
-  if (asked === 0) throw refusal('linux_info.shm_size must be above 0');
+  if (asked === 0) throw launchFailedError('linux_info.shm_size must be above 0');
   const defaultBytes = docker?.shmSizeBytes ?? defaultShmSizeBytes ?? (docker && DOCKER_SHM_BYTES);
   const bytes = asked === undefined ? defaultBytes : asked * MIB;
   const data = bytes === undefined ? 'mode=1777' : `mode=1777,size=${bytes}`;
@@ -56,8 +56,8 @@ function shareWithAgent(
   queues: readonly MountStep[],
 ): LaunchContribution {
   if (disallowsAgentIpc === true)
-    throw refusal('--disallow-sharing-agent-ipc-namespace of this agent forbids linux_info.ipc_mode SHARE_PARENT');
-  if (containerInfo?.linux_info?.shm_size !== undefined) throw refusal('linux_info.shm_size needs ipc_mode PRIVATE');
+    throw launchFailedError('--disallow-sharing-agent-ipc-namespace of this agent forbids linux_info.ipc_mode SHARE_PARENT');
+  if (containerInfo?.linux_info?.shm_size !== undefined) throw launchFailedError('linux_info.shm_size needs ipc_mode PRIVATE');
   if (root === undefined) return {};
   return { mounts: [{ source: SHM, target: SHM, type: '', flags: MS_BIND | FLAGS, data: '' }, ...queues] };
 }

@@ -4,7 +4,7 @@
  */
 import { CLONE_NEWPID, MS_BIND, MS_NODEV, MS_NOEXEC, MS_NOSUID, MS_RDONLY, MS_REMOUNT } from './clone-flags.js';
 import { hiddenBelow } from './filesystem-linux.js';
-import { type Isolator, isolator, refusal } from './isolator.js';
+import { type Isolator, isolator, launchFailedError } from './isolator.js';
 
 export interface PidSettings {
   /** Forbids sharing the host's pid namespace. */
@@ -21,9 +21,9 @@ export function namespacesPid({ disallowsAgentPids }: PidSettings): Isolator {
       if (containerInfo?.linux_info?.share_pid_namespace !== true)
         return { cloneFlags: CLONE_NEWPID, mounts: [own], hiding };
       if (disallowsAgentPids === true)
-        throw refusal('--disallow-sharing-agent-pid-namespace of this agent forbids linux_info.share_pid_namespace');
+        throw launchFailedError('--disallow-sharing-agent-pid-namespace of this agent forbids linux_info.share_pid_namespace');
       // Without a pid namespace, only a cgroup can identify the container's processes.
-      if (cgroups === undefined) throw refusal('linux_info.share_pid_namespace needs an agent with cgroups (v2)');
+      if (cgroups === undefined) throw launchFailedError('linux_info.share_pid_namespace needs an agent with cgroups (v2)');
       return { mounts: root === undefined ? [] : [own], hiding };
     },
   });

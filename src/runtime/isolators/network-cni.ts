@@ -12,10 +12,10 @@ import { namedNetworks } from '../../wire/named-networks.js';
 import { SCOPE_LABEL, scopeOf } from '../../wire/network-scope.js';
 import type { ContainerSpec } from '../containerizer.js';
 import type { MountStep } from '../launcher/launch-plan.js';
-import type { ContainerNetworks, NetworkUser, OwnInterface } from '../network/container-networks.js';
+import type { ContainerNetworks, NetworkUser, ContainerInterface } from '../network/container-networks.js';
 import { hostNames } from '../network/host-names.js';
 import { NetworkHosts, type NetworkMember } from '../network/hosts.js';
-import { readMachineFiles } from '../network/machine-files.js';
+import { readHostNetworkFiles } from '../network/machine-files.js';
 import { resolverOf } from '../network/resolver.js';
 import type { RootlessNetworks } from '../network/rootless-networks.js';
 import { trafficOf } from '../network/traffic.js';
@@ -60,12 +60,12 @@ export function networkCni(
   const own = settings && new OwnNetworks(settings);
   let checked: Promise<unknown> = Promise.resolve();
   return isolator('network/cni', {
-    async prepare(spec, _cgroups, surroundings) {
-      const asked = askedFor(spec);
-      if (own === undefined && asked.length > 0)
+    async prepare(spec, _cgroups, context) {
+      const requested = requestedNetworks(spec);
+      if (own === undefined && requested.length > 0)
         throw new MesoError('LAUNCH_FAILED', 'this agent has no container networks');
-      const user = own?.userOf(spec, asked);
-      if (own !== undefined && user !== undefined) return own.prepare(spec, user, asked, surroundings?.signal);
+      const user = own?.userOf(spec, requested);
+      if (own !== undefined && user !== undefined) return own.prepare(spec, user, requested, context?.signal);
       return {
         unmounts: hasMounts ? settings?.containers.mounts : [],
         files: await hostFilesFor(spec),
@@ -86,7 +86,7 @@ function rootlessNetwork({ directory, rootless }: RootlessNetworkSettings): Isol
   return isolator('network/cni', {
     async prepare(spec) {
       const { containerId, root, within } = spec;
-      if (askedFor(spec).length === 0 && !(within && hasNetwork(within.containerId)))
+      if (requestedNetworks(spec).length === 0 && !(within && hasNetwork(within.containerId)))
         return { files: await hostFilesFor(spec) };
       const hostname = hostnameOf(spec) ?? containerId;
       checkHostname(hostname);
@@ -117,10 +117,10 @@ function rootlessNetwork({ directory, rootless }: RootlessNetworkSettings): Isol
 
 /** Returns the files of a container on the host's network. */
 async function hostFilesFor(spec: ContainerSpec): Promise<readonly TextFile[]> {
-  return spec.root === undefined ? [] : readMachineFiles(hostnameOf(spec));
+  return spec.root === undefined ? [] : readHostNetworkFiles(hostnameOf(spec));
 }
 
-async function nameFilesOf(hostname: string, interfaces: readonly OwnInterface[]): Promise<readonly TextFile[]> {
+async function nameFilesOf(hostname: string, interfaces: readonly ContainerInterface[]): Promise<readonly TextFile[]> {
   const resolver = await resolverOf(interfaces);
   return [
     ['/etc/hostname', `${hostname}\n`],
@@ -136,12 +136,12 @@ function mountFiles(directory: string, files: readonly TextFile[]): readonly Mou
     .map(([path, text], index) => {
       const source = join(directory, `${index}`);
       writeFileSync(source, text);
-      return cover([path, source]);
+      return readOnlyBind([path, source]);
     });
 }
 
 /** Returns the requested networks. Empty means the parent's or the host's network. */
-function askedFor({ containerInfo, within }: ContainerSpec): readonly mesos.NetworkInfo[] {
+function requestedNetworks({ containerInfo, within }: ContainerSpec): readonly mesos.NetworkInfo[] {
   const own = namedNetworks(containerInfo);
   return own.length > 0 || within?.size === undefined ? own : (within.networkInfos ?? []);
 }
@@ -159,10 +159,10 @@ class OwnNetworks {
   }
 
   /** Returns the container's network membership, or undefined on the host's network. */
-  userOf(spec: ContainerSpec, asked: readonly mesos.NetworkInfo[]): NetworkUser | undefined {
+  userOf(spec: ContainerSpec, requested: readonly mesos.NetworkInfo[]): NetworkUser | undefined {
     const { containerId, within } = spec;
     const isOwn = namedNetworks(spec.containerInfo).length > 0;
-    const around = within && (asked.length > 0 ? within.containerId : this.#containers.ownerOf(within.containerId));
+    const around = within && (requested.length > 0 ? within.containerId : this.#containers.ownerOf(within.containerId));
     const ownerId = isOwn ? containerId : around;
     if (ownerId === undefined) return undefined;
     const hostname = hostnameOf(spec) ?? this.#containers.hostnameOf(ownerId);
@@ -173,10 +173,10 @@ class OwnNetworks {
   async prepare(
     { containerId, root }: ContainerSpec,
     user: NetworkUser,
-    asked: readonly mesos.NetworkInfo[],
+    requested: readonly mesos.NetworkInfo[],
     signal: AbortSignal | undefined,
   ): Promise<LaunchContribution> {
-    const network = await this.#containers.enter(user, asked, signal);
+    const network = await this.#containers.enter(user, requested, signal);
     const interfaces = this.#containers.interfacesOf(containerId);
     const hosts = this.#hosts.join(memberOf(user, interfaces));
     const [hostname = containerId] = user.names;
@@ -188,8 +188,8 @@ class OwnNetworks {
       cloneFlags: CLONE_NEWNS | CLONE_NEWUTS,
       unmounts: this.#containers.mounts,
     };
-    if (root !== undefined) return { ...common, files, mounts: [cover(['/etc/hosts', hosts])] };
-    return { ...common, mounts: [cover(['/etc/hosts', hosts]), ...mountFiles(this.#directoryOf(containerId), files)] };
+    if (root !== undefined) return { ...common, files, mounts: [readOnlyBind(['/etc/hosts', hosts])] };
+    return { ...common, mounts: [readOnlyBind(['/etc/hosts', hosts]), ...mountFiles(this.#directoryOf(containerId), files)] };
   }
 
   status(containerId: string): Partial<mesos.ContainerStatus> {
@@ -215,27 +215,27 @@ class OwnNetworks {
   }
 }
 
-function memberOf({ containerId, names }: NetworkUser, interfaces: readonly OwnInterface[]): NetworkMember {
+function memberOf({ containerId, names }: NetworkUser, interfaces: readonly ContainerInterface[]): NetworkMember {
   const addresses = new Map(interfaces.map(({ addresses: [first], network }) => [network, first?.address]));
   return { containerId, names: hostNames(names), addresses };
 }
 
 /** Returns the environment variables without which Mesos programs would use the host's address. */
-function variablesOf(interfaces: readonly OwnInterface[]): Readonly<Record<string, string>> {
+function variablesOf(interfaces: readonly ContainerInterface[]): Readonly<Record<string, string>> {
   const address = interfaces.flatMap(({ addresses }) => addresses)[0]?.address;
   return { LIBPROCESS_IP: '0.0.0.0', ...(address === undefined ? {} : { MESOS_CONTAINER_IP: address }) };
 }
 
 /** Returns the requested network with its addresses. An agent-local one gets the scope label, unless the task has set that itself. */
-function infoOf({ addresses, info, isAgentLocal }: OwnInterface): mesos.NetworkInfo {
-  const told = addresses.map(({ address, version }) => {
+function infoOf({ addresses, info, isAgentLocal }: ContainerInterface): mesos.NetworkInfo {
+  const ipAddresses = addresses.map(({ address, version }) => {
     return { protocol: version === 4 ? ('IPv4' as const) : ('IPv6' as const), ip_address: address };
   });
-  if (isAgentLocal !== true || scopeOf(info) !== undefined) return { ...info, ip_addresses: told };
+  if (isAgentLocal !== true || scopeOf(info) !== undefined) return { ...info, ip_addresses: ipAddresses };
   const labels = [...(info.labels?.labels ?? []), { key: SCOPE_LABEL, value: 'agent' }];
-  return { ...info, ip_addresses: told, labels: { labels } };
+  return { ...info, ip_addresses: ipAddresses, labels: { labels } };
 }
 
-function cover([target, source]: readonly [target: string, source: string]): MountStep {
+function readOnlyBind([target, source]: readonly [target: string, source: string]): MountStep {
   return { source, target, type: '', flags: READ_ONLY, data: '' };
 }

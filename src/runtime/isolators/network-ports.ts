@@ -4,14 +4,14 @@
  */
 import type { RangeList } from '../../offers/resources/resource-value.js';
 import { encodeRanges, formatRanges } from '../../offers/resources/value-text.js';
-import type { PortWatch } from '../ports/port-watch.js';
+import type { PortUsageMonitor } from '../ports/port-watch.js';
 import { type Isolator, isolator, type Limitation } from './isolator.js';
-import { watching } from './watching.js';
+import { pollingIsolator } from './watching.js';
 
-export function networkPorts(watch: PortWatch | undefined): Isolator {
+export function networkPorts(watch: PortUsageMonitor | undefined): Isolator {
   return watch === undefined
     ? isolator('network/ports', {})
-    : watching('network/ports', watch.containers, portLimitation);
+    : pollingIsolator('network/ports', watch.containers, portLimitation);
 }
 
 function portLimitation(ports: RangeList, containerId: string): Limitation {

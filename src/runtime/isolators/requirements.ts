@@ -9,14 +9,14 @@ import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
-import { type Controller, findCgroupHierarchy, findCrowded, findWritableAncestor } from '../cgroups/hierarchy.js';
-import { findNvidia, type NvidiaLack } from '../devices/nvidia.js';
+import { type Controller, findCgroupHierarchy, findAncestorWithProcesses, findWritableAncestor } from '../cgroups/hierarchy.js';
+import { findNvidia, type NvidiaUnavailable } from '../devices/nvidia.js';
 import { describeErrno } from '../launcher/failure.js';
 import { runCommand } from '../process/run-command.js';
 import { getSupervisorPath } from '../supervisor-path.js';
 import { DEFAULT_ISOLATION, ISOLATORS, type IsolatorName, parseIsolation } from './names.js';
 
-export interface IsolatorFinding {
+export interface IsolatorCheckResult {
   /** The isolator, or "tracking" for the identification of a container's processes by cgroup v2. */
   readonly isolator: IsolatorName | 'tracking';
   readonly ok: boolean;
@@ -39,7 +39,7 @@ export interface ProbeOptions {
 }
 
 /** Probe results from which isolator availability is derived. */
-export interface MachineFacts {
+export interface IsolationProbeResults {
   readonly isRoot: boolean;
   /** Whether the agent runs in a user namespace, where root has no host ids to map for containers. */
   readonly isInUserNamespace?: boolean | undefined;
@@ -53,7 +53,7 @@ export interface MachineFacts {
   /** errno of starting a process in a new cgroup; 0 means success. Undefined if no cgroup is writable. */
   readonly trackingErrno?: number | undefined;
   /** Why NVIDIA GPUs are unusable. Undefined if they work. */
-  readonly nvidiaLack?: NvidiaLack | undefined;
+  readonly nvidiaLack?: NvidiaUnavailable | undefined;
 }
 
 const PROBE_TIMEOUT_MS = 10_000;
@@ -102,11 +102,11 @@ async function isInUserNamespace(): Promise<boolean> {
   return map.trim().split(/\s+/).join(' ') !== ALL_IDS;
 }
 
-export async function readMachineFacts(options: ProbeOptions = {}): Promise<MachineFacts> {
+export async function probeIsolationSupport(options: ProbeOptions = {}): Promise<IsolationProbeResults> {
   const hierarchy = await findCgroupHierarchy(options.cgroupMount);
   const root = join(hierarchy?.mount ?? '', options.cgroupsRoot ?? '');
   const place = hierarchy === undefined ? undefined : await findWritableAncestor(root);
-  const crowdedCgroup = hierarchy === undefined ? undefined : await findCrowded(hierarchy, root);
+  const crowdedCgroup = hierarchy === undefined ? undefined : await findAncestorWithProcesses(hierarchy, root);
   const args = ['--probe', place ?? '', findExisting(options.workDir ?? '')];
   const result = await runCommand(options.supervisorPath ?? getSupervisorPath(), args, { timeoutMs: PROBE_TIMEOUT_MS });
   const namespaces = parseProbe(result.stdout);
@@ -123,34 +123,34 @@ export async function readMachineFacts(options: ProbeOptions = {}): Promise<Mach
   };
 }
 
-function controllerFinding(isolator: IsolatorName, controller: Controller, facts: MachineFacts): IsolatorFinding {
-  if (facts.cgroupMount === undefined)
+function checkController(isolator: IsolatorName, controller: Controller, probes: IsolationProbeResults): IsolatorCheckResult {
+  if (probes.cgroupMount === undefined)
     return { isolator, ok: false, missing: 'cgroup v2 is not mounted', remedy: PURE_V2_REMEDY };
-  if (!facts.controllers.includes(controller))
+  if (!probes.controllers.includes(controller))
     return {
       isolator,
       ok: false,
-      missing: `the ${controller} controller is not on the cgroup v2 tree at ${facts.cgroupMount} (cgroup v1 holds it, or the kernel lacks it)`,
+      missing: `the ${controller} controller is not on the cgroup v2 tree at ${probes.cgroupMount} (cgroup v1 holds it, or the kernel lacks it)`,
       remedy: PURE_V2_REMEDY,
     };
-  if (facts.crowdedCgroup !== undefined)
+  if (probes.crowdedCgroup !== undefined)
     return {
       isolator,
       ok: false,
-      missing: `the ${controller} controller cannot be turned on below ${facts.crowdedCgroup}, which holds processes itself`,
+      missing: `the ${controller} controller cannot be turned on below ${probes.crowdedCgroup}, which holds processes itself`,
       remedy: CROWDED_REMEDY,
     };
-  if (facts.trackingErrno !== 0)
+  if (probes.trackingErrno !== 0)
     return { isolator, ok: false, missing: 'no cgroup can be made for containers', remedy: TRACKING_REMEDY };
   return { isolator, ok: true };
 }
 
-function namespaceFinding(isolator: IsolatorName, facts: MachineFacts): IsolatorFinding {
+function checkNamespace(isolator: IsolatorName, probes: IsolationProbeResults): IsolatorCheckResult {
   const name = isolator.slice('namespaces/'.length);
-  const errno = facts.namespaces.get(name);
-  if (isolator === 'namespaces/cgroup' && facts.cgroupMount === undefined)
+  const errno = probes.namespaces.get(name);
+  if (isolator === 'namespaces/cgroup' && probes.cgroupMount === undefined)
     return { isolator, ok: false, missing: 'cgroup v2 is not mounted', remedy: TRACKING_REMEDY };
-  if (isolator === 'namespaces/user' && facts.isRoot && facts.isInUserNamespace === true)
+  if (isolator === 'namespaces/user' && probes.isRoot && probes.isInUserNamespace === true)
     return {
       isolator,
       ok: false,
@@ -162,11 +162,11 @@ function namespaceFinding(isolator: IsolatorName, facts: MachineFacts): Isolator
     isolator,
     ok: false,
     missing: `a ${name} namespace cannot be made: ${errno === undefined ? 'the probe did not answer' : describeErrno(errno)}`,
-    remedy: facts.isRoot ? `a kernel with ${name} namespaces, and the capabilities of root` : USER_NAMESPACE_REMEDY,
+    remedy: probes.isRoot ? `a kernel with ${name} namespaces, and the capabilities of root` : USER_NAMESPACE_REMEDY,
   };
 }
 
-interface Trial {
+interface FeatureProbe {
   /** The probe's name in supervisor/probe.c. */
   readonly trial: string;
   readonly what: string;
@@ -176,7 +176,7 @@ interface Trial {
 }
 
 /** The kernel feature probe of each isolator that has one. */
-const TRIALS: Readonly<Partial<Record<IsolatorName, Trial>>> = {
+const FEATURE_PROBES: Readonly<Partial<Record<IsolatorName, FeatureProbe>>> = {
   'cgroups/devices': {
     trial: 'devices',
     what: 'the use of devices cannot be limited',
@@ -209,46 +209,46 @@ const TRIALS: Readonly<Partial<Record<IsolatorName, Trial>>> = {
   },
 };
 
-function trialFinding(isolator: IsolatorName, facts: MachineFacts): IsolatorFinding | undefined {
-  const row = TRIALS[isolator];
-  const errno = row && facts.namespaces.get(row.trial);
-  if (row?.needs === 'cgroups' && facts.trackingErrno !== 0)
+function checkFeatureProbe(isolator: IsolatorName, probes: IsolationProbeResults): IsolatorCheckResult | undefined {
+  const row = FEATURE_PROBES[isolator];
+  const errno = row && probes.namespaces.get(row.trial);
+  if (row?.needs === 'cgroups' && probes.trackingErrno !== 0)
     return { isolator, ok: false, missing: 'no cgroup can be made for containers', remedy: TRACKING_REMEDY };
   if (row === undefined || errno === 0) return undefined;
   const why = errno === undefined ? 'the probe did not answer' : describeErrno(errno);
-  return { isolator, ok: false, missing: `${row.what}: ${why}`, remedy: remedyFor(row, facts) };
+  return { isolator, ok: false, missing: `${row.what}: ${why}`, remedy: remedyFor(row, probes) };
 }
 
-function remedyFor({ feature, needs }: Trial, { isRoot }: MachineFacts): string {
+function remedyFor({ feature, needs }: FeatureProbe, { isRoot }: IsolationProbeResults): string {
   if (isRoot) return feature;
   return needs === 'namespace' ? USER_NAMESPACE_REMEDY : 'run the agent as root';
 }
 
-function gpuFinding({ nvidiaLack: lack }: MachineFacts): IsolatorFinding {
+function checkGpus({ nvidiaLack: lack }: IsolationProbeResults): IsolatorCheckResult {
   if (lack === undefined) return { isolator: 'gpu/nvidia', ok: true };
   return { isolator: 'gpu/nvidia', ok: false, missing: lack.missing, remedy: lack.remedy, isIdle: !lack.hasGpus };
 }
 
 /** One finding for each isolator, then "tracking". Pure. */
-export function judgeIsolators(facts: MachineFacts): readonly IsolatorFinding[] {
-  const findings = ISOLATORS.map((isolator): IsolatorFinding => {
+export function evaluateIsolators(probes: IsolationProbeResults): readonly IsolatorCheckResult[] {
+  const findings = ISOLATORS.map((isolator): IsolatorCheckResult => {
     const controller = CONTROLLER_OF[isolator];
-    if (controller !== undefined) return controllerFinding(isolator, controller, facts);
-    if (isolator === 'gpu/nvidia') return gpuFinding(facts);
+    if (controller !== undefined) return checkController(isolator, controller, probes);
+    if (isolator === 'gpu/nvidia') return checkGpus(probes);
     return isolator.startsWith('namespaces/')
-      ? namespaceFinding(isolator, facts)
-      : (trialFinding(isolator, facts) ?? { isolator, ok: true });
+      ? checkNamespace(isolator, probes)
+      : (checkFeatureProbe(isolator, probes) ?? { isolator, ok: true });
   });
-  const tracking: IsolatorFinding =
-    facts.trackingErrno === 0
+  const tracking: IsolatorCheckResult =
+    probes.trackingErrno === 0
       ? { isolator: 'tracking', ok: true }
       : {
           isolator: 'tracking',
           ok: false,
           missing:
-            facts.trackingErrno === undefined
+            probes.trackingErrno === undefined
               ? 'no cgroup v2 tree that this user may write to'
-              : `a process cannot be made in a cgroup: ${describeErrno(facts.trackingErrno)}`,
+              : `a process cannot be made in a cgroup: ${describeErrno(probes.trackingErrno)}`,
           remedy: TRACKING_REMEDY,
         };
   return [...findings, tracking];
@@ -267,15 +267,15 @@ const FALLBACK_OF: Readonly<Partial<Record<IsolatorName, IsolatorName>>> = {
 };
 
 /** Returns the default isolators that work on this host, plus a user namespace without root. Pure. */
-export function strongestIsolation(facts: MachineFacts): StrongestIsolation {
-  const findings = new Map(judgeIsolators(facts).map((finding) => [finding.isolator, finding]));
+export function strongestIsolation(probes: IsolationProbeResults): StrongestIsolation {
+  const findings = new Map(evaluateIsolators(probes).map((finding) => [finding.isolator, finding]));
   const works = (name: IsolatorName): boolean => {
     if (findings.get(name)?.ok !== true) return false;
     if (!name.startsWith('namespaces/') || name === 'namespaces/mnt') return true;
     return findings.get('namespaces/mnt')?.ok === true;
   };
   // A cgroup namespace is pointless if containers have no cgroup.
-  const useful = (name: IsolatorName): boolean => name !== 'namespaces/cgroup' || facts.trackingErrno === 0;
+  const useful = (name: IsolatorName): boolean => name !== 'namespaces/cgroup' || probes.trackingErrno === 0;
   const isolation = new Set<IsolatorName>();
   const reduced: { isolator: IsolatorName; why: string }[] = [];
   for (const name of DEFAULT_ISOLATION) {
@@ -287,38 +287,38 @@ export function strongestIsolation(facts: MachineFacts): StrongestIsolation {
     if (fallback !== undefined) isolation.add(fallback);
     reduced.push({ isolator: name, why: findings.get(name)?.missing ?? 'containers have no cgroup of their own here' });
   }
-  if (!facts.isRoot && [...isolation].some((name) => name.startsWith('namespaces/'))) isolation.add('namespaces/user');
-  const tracked = facts.trackingErrno === 0 || isolation.has('namespaces/pid');
+  if (!probes.isRoot && [...isolation].some((name) => name.startsWith('namespaces/'))) isolation.add('namespaces/user');
+  const tracked = probes.trackingErrno === 0 || isolation.has('namespaces/pid');
   return { isolation: tracked ? ISOLATORS.filter((name) => isolation.has(name)) : [], reduced };
 }
 
 /** Probes this host and returns its strongest isolation, as used by `mesoctl dev`. */
 export async function findStrongestIsolation(options: ProbeOptions = {}): Promise<StrongestIsolation> {
-  return strongestIsolation(await readMachineFacts(options));
+  return strongestIsolation(await probeIsolationSupport(options));
 }
 
 /** Adds the requested isolators to a suggestion, so that following it does not drop them. */
-function withAsked(strongest: readonly IsolatorName[], asked: readonly IsolatorName[]): readonly IsolatorName[] {
-  const both = parseIsolation([...new Set([...strongest, ...asked])]);
+function withRequested(strongest: readonly IsolatorName[], requested: readonly IsolatorName[]): readonly IsolatorName[] {
+  const both = parseIsolation([...new Set([...strongest, ...requested])]);
   return strongest.length === 0 || isRejection(both) ? strongest : both;
 }
 
 /** Throws ISOLATION_MISSING, naming each missing feature and the flag to pass instead. Pure. */
-export function requireIsolation(isolation: readonly IsolatorName[], facts: MachineFacts): void {
-  const lacking = judgeIsolators(facts).filter(
+export function requireIsolation(isolation: readonly IsolatorName[], probes: IsolationProbeResults): void {
+  const lacking = evaluateIsolators(probes).filter(
     (finding) => !finding.ok && isolation.some((name) => name === finding.isolator),
   );
   const problems = lacking.map((finding) => `${finding.isolator}: ${finding.missing}. Remedy: ${finding.remedy}`);
   const namespaces = isolation.filter(
-    (name) => (name.startsWith('namespaces/') && name !== 'namespaces/user') || TRIALS[name]?.needs === 'namespace',
+    (name) => (name.startsWith('namespaces/') && name !== 'namespaces/user') || FEATURE_PROBES[name]?.needs === 'namespace',
   );
-  if (!facts.isRoot && namespaces.length > 0 && !isolation.includes('namespaces/user'))
+  if (!probes.isRoot && namespaces.length > 0 && !isolation.includes('namespaces/user'))
     problems.push(`${namespaces.join(', ')}: without root these need namespaces/user as well`);
-  if (facts.trackingErrno !== 0 && !isolation.includes('namespaces/pid'))
+  if (probes.trackingErrno !== 0 && !isolation.includes('namespaces/pid'))
     problems.push(`containers cannot be tracked: ${TRACKING_REMEDY}`);
   if (problems.length === 0) return;
-  const possible = withAsked(
-    strongestIsolation(facts).isolation,
+  const possible = withRequested(
+    strongestIsolation(probes).isolation,
     isolation.filter((name) => lacking.every(({ isolator }) => isolator !== name)),
   );
   throw new MesoError('ISOLATION_MISSING', `this machine cannot isolate tasks as asked:\n  ${problems.join('\n  ')}`, {

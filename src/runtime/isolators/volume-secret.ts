@@ -4,9 +4,9 @@ import { type Isolator, isolator } from './isolator.js';
 
 export function volumeSecret(files: SecretFiles): Isolator {
   return isolator('volume/secret', {
-    async prepare(spec, _cgroups, surroundings) {
-      if (surroundings === undefined) return {};
-      const secretFiles = await files.writeAll(spec, surroundings.owner);
+    async prepare(spec, _cgroups, context) {
+      if (context === undefined) return {};
+      const secretFiles = await files.writeAll(spec, context.owner);
       return secretFiles.size === 0 ? {} : { secretFiles };
     },
     // The container is running, so the files are mounted.

@@ -1,10 +1,10 @@
 /** Creates isolators that enforce a limit by polling instead of through the kernel. */
 import type { ContainerSpec } from '../containerizer.js';
-import { sandboxAround } from '../sandbox/paths.js';
+import { parentSandboxDir } from '../sandbox/paths.js';
 import type { WatchedContainers } from '../watched-containers.js';
 import { type Isolator, isolator, type Limitation } from './isolator.js';
 
-export function watching<Excess>(
+export function pollingIsolator<Excess>(
   name: Isolator['name'],
   containers: WatchedContainers<Excess>,
   limitationOf: (excess: Excess, containerId: string) => Limitation,
@@ -18,7 +18,7 @@ export function watching<Excess>(
     prepare({ containerId, limits, requests, sandboxDir, within }: ContainerSpec) {
       if (within === undefined) containers.enter(containerId, { sandboxDir, resources: { requests, limits } });
       else if (within.size !== undefined)
-        containers.enter(within.containerId, { sandboxDir: sandboxAround(sandboxDir), resources: within.size });
+        containers.enter(within.containerId, { sandboxDir: parentSandboxDir(sandboxDir), resources: within.size });
       return Promise.resolve({});
     },
     async watch(container) {

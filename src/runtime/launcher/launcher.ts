@@ -11,7 +11,7 @@ import { MesoError, messageOf } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import type { Logger } from '../../base/system/logger.js';
 import { deferred } from '../deferred.js';
-import { waysToSupervisor } from '../supervisor-path.js';
+import { supervisorInstallHints } from '../supervisor-path.js';
 import { describeErrno } from './failure.js';
 import {
   EventDecoder,
@@ -134,7 +134,7 @@ export class Launcher {
   /** Stops the launcher. Containers keep running unwatched, and pending launches resolve as `lost`. */
   async close(): Promise<void> {
     this.#closing = true;
-    await this.#endChild();
+    await this.#stopChild();
     for (const watched of this.#watched.values()) {
       watched.resolveStarting({ kind: 'lost' });
       watched.resolveStarted({ kind: 'lost' });
@@ -143,7 +143,7 @@ export class Launcher {
     this.#watched.clear();
   }
 
-  async #endChild(): Promise<void> {
+  async #stopChild(): Promise<void> {
     const child = this.#child;
     if (child === undefined) return;
     const ended = new Promise<void>((resolve) => child.once('exit', () => resolve()));
@@ -184,7 +184,7 @@ export class Launcher {
       for (const event of events)
         if (isReady) this.#onEvent(event);
         else {
-          const refusal = this.#refusalOf(event);
+          const refusal = this.#startupErrorOf(event);
           if (refusal === undefined) isReady = true;
           settle(ready, refusal);
         }
@@ -224,7 +224,7 @@ export class Launcher {
     });
   }
 
-  #refusalOf(event: LauncherEvent): MesoError | undefined {
+  #startupErrorOf(event: LauncherEvent): MesoError | undefined {
     if (event.type === 'ready' && event.version === PROTOCOL_VERSION) return undefined;
     if (event.type !== 'failed')
       return new MesoError('SUPERVISOR_MISSING', 'the compiled supervisor is of another version of mesoctl', {
@@ -324,6 +324,6 @@ function settle(ready: { resolve(): void; reject(error: Error): void }, refusal:
 function missingSupervisor(path: string, cause: Error): MesoError {
   return new MesoError('SUPERVISOR_MISSING', `cannot start ${path}: ${cause.message}`, {
     cause,
-    suggestions: waysToSupervisor(),
+    suggestions: supervisorInstallHints(),
   });
 }

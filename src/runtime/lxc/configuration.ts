@@ -4,7 +4,7 @@ import { MS_RDONLY } from '../isolators/clone-flags.js';
 import type { MountStep } from '../launcher/launch-plan.js';
 import type { UserIds } from '../users.js';
 
-export interface SystemDescription {
+export interface LxcSettings {
   /** Mount point of the assembled root file system. */
   readonly root: string;
   readonly environment: Readonly<Record<string, string>>;
@@ -26,7 +26,7 @@ export interface SystemDescription {
 /** Mount entry for /dev/shm in the /dev that LXC creates. */
 const SHM = 'shm dev/shm tmpfs nosuid,nodev,mode=1777,create=dir';
 
-export function systemConfiguration(system: SystemDescription): string {
+export function formatLxcConfig(system: LxcSettings): string {
   const { capabilities, environment, hasNoNewPrivileges, hasTerminal, isSystem, protections, root, user, workingDir } =
     system;
   const mounts = [SHM, ...protections.map(protect)];

@@ -6,10 +6,10 @@ import type { ContainerRoot } from '../containerizer.js';
 import type { LaunchContribution } from '../isolators/isolator.js';
 import type { LaunchPlan } from '../launcher/launch-plan.js';
 import { findMissingProgram } from './programs.js';
-import { type SystemPlaces, systemPlan } from './system-plan.js';
+import { type LxcPaths, buildLxcPlan } from './system-plan.js';
 
 /** Converts an image container's `plan`, built from `contributions`, to an LXC plan. Throws LAUNCH_FAILED. */
-export async function prepareSystem(
+export async function prepareLxcContainer(
   plan: LaunchPlan,
   contributions: readonly LaunchContribution[],
 ): Promise<LaunchPlan> {
@@ -20,15 +20,15 @@ export async function prepareSystem(
       `this machine has no ${missing}, which containers of LXC need: apt-get install lxc`,
     );
   if (plan.root === undefined) throw new MesoError('LAUNCH_FAILED', 'a container of LXC needs an image');
-  const places = placesOf(plan.root);
-  const { configuration, plan: system } = systemPlan(plan, contributions, places);
+  const places = lxcPathsOf(plan.root);
+  const { configuration, plan: system } = buildLxcPlan(plan, contributions, places);
   await mkdir(places.root, { recursive: true });
   await writeFile(places.configuration, configuration, { mode: 0o600 });
   return system;
 }
 
 /** Returns the paths for LXC. A copied image is used in place. */
-function placesOf({ changesDir, layers: [copy = ''] }: ContainerRoot): SystemPlaces {
+function lxcPathsOf({ changesDir, layers: [copy = ''] }: ContainerRoot): LxcPaths {
   const configuration = join(changesDir ?? dirname(copy), 'lxc.conf');
   return { root: changesDir === undefined ? copy : join(changesDir, 'merged'), configuration };
 }

@@ -6,7 +6,7 @@ import type { IsolatorName } from '../isolators/names.js';
 const NEEDED: readonly IsolatorName[] = ['namespaces/pid', 'namespaces/mnt', 'namespaces/cgroup'];
 
 /** Returns the first unsupported field of `docker`, as a dotted path into TaskInfo. */
-export function unsupportedBySystem({ docker }: mesos.ContainerInfo): string | undefined {
+export function findUnsupportedLxcField({ docker }: mesos.ContainerInfo): string | undefined {
   const name = (field: string) => `container.docker.${field} in a container of LXC`;
   if (docker?.network === 'NONE') return name('network NONE');
   if (docker?.privileged === true) return name('privileged');
@@ -16,7 +16,7 @@ export function unsupportedBySystem({ docker }: mesos.ContainerInfo): string | u
 }
 
 /** Describes why the agent's isolation is incompatible with LXC, if it is. */
-export function lackingForSystem(isolation: readonly string[]): string | undefined {
+export function findLxcIsolationConflict(isolation: readonly string[]): string | undefined {
   const missing = NEEDED.find((name) => !isolation.includes(name));
   if (missing !== undefined) return `a container of LXC (needs --isolation with ${missing})`;
   return isolation.includes('namespaces/user')

@@ -3,8 +3,8 @@
  * the inner container, and SIGTERM becomes the system's shutdown signal.
  */
 import { readFile } from 'node:fs/promises';
-import { Container, type FoundInit } from '../container.js';
-import { sendSignal, sendToAll } from '../process/send-signal.js';
+import { Container, type InitProcessId } from '../container.js';
+import { sendSignal, sendSignalToAll } from '../process/send-signal.js';
 import { findDescendants, findNamespacePids } from '../process-tree.js';
 
 const SIGKILL = 9;
@@ -15,12 +15,12 @@ const HALT = 37;
 /** The LXC program that runs a single command. */
 const EXECUTE = 'lxc-execute';
 
-interface InnerInit extends FoundInit {
+interface InnerInit extends InitProcessId {
   readonly isSystem: boolean;
 }
 
 export class SystemContainer extends Container {
-  override async findInnerInit(): Promise<FoundInit | undefined> {
+  override async findInnerInit(): Promise<InitProcessId | undefined> {
     return this.#findInner();
   }
 
@@ -28,9 +28,9 @@ export class SystemContainer extends Container {
   override async signal(signalNumber: number): Promise<void> {
     const inner = signalNumber === SIGKILL ? undefined : await this.#findInner();
     if (inner === undefined) return signalNumber === SIGKILL || signalNumber === SIGTERM ? this.kill() : undefined;
-    if (inner.isSystem) sendSignal(inner.pid, signalNumber === SIGTERM ? await endingSignal(inner.pid) : signalNumber);
+    if (inner.isSystem) sendSignal(inner.pid, signalNumber === SIGTERM ? await shutdownSignal(inner.pid) : signalNumber);
     // Bypass LXC's init, which would kill the other processes after one second.
-    else sendToAll([...(await findDescendants(inner.pid)).keys()], signalNumber);
+    else sendSignalToAll([...(await findDescendants(inner.pid)).keys()], signalNumber);
   }
 
   async #findInner(): Promise<InnerInit | undefined> {
@@ -55,7 +55,7 @@ async function nameOf(pid: number): Promise<string> {
 }
 
 /** Returns `HALT` if init blocks it for later reading, as systemd does, and otherwise SIGPWR. LXC does the same. */
-async function endingSignal(pid: number): Promise<number> {
+async function shutdownSignal(pid: number): Promise<number> {
   const blocked = /^SigBlk:\s+([0-9a-f]+)$/m.exec(await readFile(`/proc/${pid}/status`, 'utf8').catch(() => ''))?.[1];
   const isBlocked = ((BigInt(`0x${blocked ?? '0'}`) >> BigInt(HALT - 1)) & 1n) === 1n;
   return isBlocked ? HALT : SIGPWR;

@@ -4,15 +4,15 @@
  */
 import { basename } from 'node:path';
 import { MesoError } from '../../base/error.js';
-import { ALL_CAPABILITIES, capabilitySet, isWithin } from '../capability-sets.js';
+import { ALL_CAPABILITIES, capabilitySet, isCapabilitySubset } from '../capability-sets.js';
 import { MS_NODEV, MS_NOEXEC, MS_NOSUID } from '../isolators/clone-flags.js';
 import type { LaunchContribution } from '../isolators/isolator.js';
 import type { LaunchPlan, MountStep, Privileges } from '../launcher/launch-plan.js';
 import { SEARCH_PATH } from '../process/search-path.js';
-import { systemConfiguration } from './configuration.js';
+import { formatLxcConfig } from './configuration.js';
 
 /** The program to run if the task names none. */
-const USUAL_INIT = '/sbin/init';
+const DEFAULT_INIT = '/sbin/init';
 /** Programs that only work as pid 1. */
 const INITS: ReadonlySet<string> = new Set(['init', 'systemd']);
 /** Paths that LXC already protects. */
@@ -38,25 +38,25 @@ const SYSTEM_MOUNTS: readonly MountStep[] = [
   { source: 'lock', target: '/run/lock', type: 'tmpfs', flags: MS_NOSUID | MS_NODEV | MS_NOEXEC, data: 'mode=1777' },
 ];
 
-export interface SystemPlaces {
+export interface LxcPaths {
   /** Mount point of the root file system. */
   readonly root: string;
   /** Path of the configuration file. */
   readonly configuration: string;
 }
 
-export interface SystemPlan {
+export interface LxcPlan {
   readonly plan: LaunchPlan;
   /** The LXC configuration to write before the launch. It contains the task's environment. */
   readonly configuration: string;
 }
 
 /** Converts the plan `given`, which was built from `contributions`. Throws LAUNCH_FAILED. */
-export function systemPlan(
+export function buildLxcPlan(
   given: LaunchPlan,
   contributions: readonly LaunchContribution[],
-  places: SystemPlaces,
-): SystemPlan {
+  places: LxcPaths,
+): LxcPlan {
   const { argv, containerId, environment, inRoot, program, root, streams, user } = given;
   const privileges = privilegesFor(given);
   const hiding = contributions.flatMap((one) => one.hiding ?? []);
@@ -69,7 +69,7 @@ export function systemPlan(
       'LAUNCH_FAILED',
       `a system is started by root, and this task runs as user ${user.uid}: name a command, or root as its user`,
     );
-  const command = [program ?? argv[0] ?? USUAL_INIT, ...argv.slice(1)];
+  const command = [program ?? argv[0] ?? DEFAULT_INIT, ...argv.slice(1)];
   const start = [isSystem ? 'lxc-start' : 'lxc-execute', '-P', '/run', '-n', containerId, '-f', places.configuration];
   const plan: LaunchPlan = {
     ...given,
@@ -84,11 +84,11 @@ export function systemPlan(
     root: { ...root, place: places.root, mounts: [...(isSystem ? SYSTEM_MOUNTS : []), ...root.mounts] },
     mounts: [...given.mounts, ...(given.mounts.some((step) => hiding.includes(step)) ? [] : hiding)],
   };
-  const configuration = systemConfiguration({
+  const configuration = formatLxcConfig({
     root: places.root,
     environment,
     capabilities: inRoot.capabilities.filter((one) =>
-      isWithin(capabilitySet([one]), privileges?.capabilities?.bounding ?? ALL_CAPABILITIES),
+      isCapabilitySubset(capabilitySet([one]), privileges?.capabilities?.bounding ?? ALL_CAPABILITIES),
     ),
     hasNoNewPrivileges: privileges?.noNewPrivileges === true,
     isSystem,
@@ -109,7 +109,7 @@ function privilegesFor({ privileges }: LaunchPlan): Privileges | undefined {
   return privileges;
 }
 
-export function isInit([program = USUAL_INIT]: readonly string[]): boolean {
+export function isInit([program = DEFAULT_INIT]: readonly string[]): boolean {
   return INITS.has(basename(program));
 }
 

@@ -10,23 +10,23 @@ import { MesoError, messageOf } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
 import { sharedController } from '../../base/system/shared-signal.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import type { ContainerMemory, MemoryPart } from '../container-memory.js';
-import { attachAll, checkAll, detachAll, findWanted, type KeptInterface } from './interfaces.js';
+import type { ContainerStateStore, ContainerStateSection } from '../container-memory.js';
+import { attachAll, checkAll, detachAll, resolveRequestedNetworks, type StoredInterface } from './interfaces.js';
 import type { NetworkNamespaces } from './namespaces.js';
-import type { AttachedInterface, EarlierInterface, Network, Networks } from './network.js';
+import type { AttachedInterface, RecoveredInterface, Network, Networks } from './network.js';
 
 /** Initial delay of the exponential backoff for failed detaches. */
 const FIRST_RETRY_MS = 1000;
 const LAST_RETRY_MS = 300_000;
 
 interface Owner {
-  readonly interfaces: readonly KeptInterface[];
+  readonly interfaces: readonly StoredInterface[];
   /** The owner's host names. Undefined if the owner runs no process of its own. */
   readonly names?: readonly string[] | undefined;
 }
 
 /** A nested container that shares an ancestor's network. */
-interface Guest {
+interface NestedMember {
   readonly ownerId: string;
   readonly names: readonly string[];
 }
@@ -40,7 +40,7 @@ export interface NetworkUser {
   readonly names: readonly string[];
 }
 
-export interface OwnInterface extends AttachedInterface {
+export interface ContainerInterface extends AttachedInterface {
   readonly network: string;
   /** The `NetworkInfo` that the task requested. */
   readonly info: mesos.NetworkInfo;
@@ -49,22 +49,22 @@ export interface OwnInterface extends AttachedInterface {
 export interface ContainerNetworksSettings {
   readonly networks: Networks;
   readonly namespaces: NetworkNamespaces;
-  readonly memory: ContainerMemory;
+  readonly memory: ContainerStateStore;
   readonly logger: Logger;
 }
 
 export class ContainerNetworks {
-  readonly #owners: MemoryPart<Owner>;
-  readonly #guests: MemoryPart<Guest>;
+  readonly #owners: ContainerStateSection<Owner>;
+  readonly #nested: ContainerStateSection<NestedMember>;
   /** Owners that have terminated. Nested containers may still use their namespaces. */
   readonly #ended = new Set<string>();
   /** Serializes the operations on each owner's network. */
-  readonly #turns = new Map<string, Promise<void>>();
+  readonly #queues = new Map<string, Promise<void>>();
   readonly #closing = sharedController();
 
   private constructor(private readonly settings: ContainerNetworksSettings) {
     this.#owners = settings.memory.part('network', parseOwner);
-    this.#guests = settings.memory.part('network-guest', parseGuest);
+    this.#nested = settings.memory.part('network-guest', parseNestedMember);
   }
 
   static async open(settings: ContainerNetworksSettings): Promise<ContainerNetworks> {
@@ -84,7 +84,7 @@ export class ContainerNetworks {
 
   async #recover(): Promise<void> {
     const { logger, networks } = this.settings;
-    const earlier = new Map<Network, EarlierInterface[]>();
+    const earlier = new Map<Network, RecoveredInterface[]>();
     for (const [containerId, { interfaces }] of this.#owners.all())
       for (const { interfaceName, network: name, plan } of interfaces) {
         const network = plan === undefined ? undefined : await networks.find(name, plan);
@@ -103,7 +103,7 @@ export class ContainerNetworks {
     const owners = [...this.#owners.all()].flatMap(([containerId, { names }]) =>
       names === undefined ? [] : [{ containerId, ownerId: containerId, names }],
     );
-    return [...owners, ...[...this.#guests.all()].map(([containerId, guest]) => ({ containerId, ...guest }))];
+    return [...owners, ...[...this.#nested.all()].map(([containerId, guest]) => ({ containerId, ...guest }))];
   }
 
   /** Verifies a running container's network and logs any problem. */
@@ -119,7 +119,7 @@ export class ContainerNetworks {
 
   /** Returns the owner of a container's network namespace, or undefined for the host network. */
   ownerOf(containerId: string): string | undefined {
-    return this.#guests.find(containerId)?.ownerId ?? (this.#owners.find(containerId) && containerId);
+    return this.#nested.find(containerId)?.ownerId ?? (this.#owners.find(containerId) && containerId);
   }
 
   /** Mounts that new containers must unmount so that they do not pin namespaces. */
@@ -133,7 +133,7 @@ export class ContainerNetworks {
   }
 
   /** Returns the attached interfaces in a container's namespace. */
-  interfacesOf(containerId: string): readonly OwnInterface[] {
+  interfacesOf(containerId: string): readonly ContainerInterface[] {
     const owner = this.#owners.find(this.ownerOf(containerId) ?? containerId);
     return (owner?.interfaces ?? []).flatMap(({ attached, info, network }) =>
       attached === undefined ? [] : [{ ...attached, info, network }],
@@ -151,8 +151,8 @@ export class ContainerNetworks {
   ): Promise<string> {
     const isOwner = ownerId === containerId;
     // Register first, so that the network is not released concurrently.
-    if (!isOwner) await this.#guests.keep(containerId, { ownerId, names });
-    await this.#inTurn(ownerId, () => this.#provide(ownerId, wanted, isOwner ? { names, signal } : {}));
+    if (!isOwner) await this.#nested.keep(containerId, { ownerId, names });
+    await this.#serialize(ownerId, () => this.#provide(ownerId, wanted, isOwner ? { names, signal } : {}));
     const path = this.settings.namespaces.find(ownerId);
     if (path !== undefined) return path;
     throw new MesoError('LAUNCH_FAILED', 'somebody removed the network namespace', { details: { ownerId } });
@@ -163,8 +163,8 @@ export class ContainerNetworks {
    * is thrown and retried in the background.
    */
   async leave(containerId: string): Promise<void> {
-    const guest = this.#guests.find(containerId);
-    await this.#guests.drop(containerId);
+    const guest = this.#nested.find(containerId);
+    await this.#nested.drop(containerId);
     if (this.#owners.find(containerId) !== undefined) this.#ended.add(containerId);
     else await this.#owners.drop(containerId);
     const ownerId = guest?.ownerId ?? containerId;
@@ -176,7 +176,7 @@ export class ContainerNetworks {
 
   async #releaseIfOver(ownerId: string): Promise<void> {
     const isOver = () => this.#ended.has(ownerId) && !this.#hasGuests(ownerId);
-    if (isOver()) await this.#inTurn(ownerId, async () => (isOver() ? this.#release(ownerId) : undefined));
+    if (isOver()) await this.#serialize(ownerId, async () => (isOver() ? this.#release(ownerId) : undefined));
   }
 
   /** Retries the release without logging, because the caller has reported the first error. */
@@ -192,7 +192,7 @@ export class ContainerNetworks {
   }
 
   #hasGuests(ownerId: string): boolean {
-    return [...this.#guests.all().values()].some((guest) => guest.ownerId === ownerId);
+    return [...this.#nested.all().values()].some((guest) => guest.ownerId === ownerId);
   }
 
   /**
@@ -209,7 +209,7 @@ export class ContainerNetworks {
     // An earlier attach failed, so the network is unused and can be recreated.
     if (earlier !== undefined) await this.#release(ownerId);
     const { namespaces, networks } = this.settings;
-    const found = await findWanted(networks, wanted);
+    const found = await resolveRequestedNetworks(networks, wanted);
     const place = { containerId: ownerId, namespacePath: await namespaces.make(ownerId), signal };
     await attachAll(found, place, (interfaces) => this.#owners.keep(ownerId, { interfaces, names }));
   }
@@ -227,11 +227,11 @@ export class ContainerNetworks {
     await this.#owners.drop(ownerId);
   }
 
-  #inTurn(ownerId: string, work: () => Promise<void>): Promise<void> {
-    const turn = (this.#turns.get(ownerId) ?? Promise.resolve()).catch(() => undefined).then(work);
-    this.#turns.set(ownerId, turn);
+  #serialize(ownerId: string, work: () => Promise<void>): Promise<void> {
+    const turn = (this.#queues.get(ownerId) ?? Promise.resolve()).catch(() => undefined).then(work);
+    this.#queues.set(ownerId, turn);
     const forget = () => {
-      if (this.#turns.get(ownerId) === turn) this.#turns.delete(ownerId);
+      if (this.#queues.get(ownerId) === turn) this.#queues.delete(ownerId);
     };
     turn.then(forget, forget);
     return turn;
@@ -239,14 +239,14 @@ export class ContainerNetworks {
 }
 
 /** Checks a stored record only shallowly, because the agent is its only writer. */
-function parseOwner(kept: unknown): Owner | undefined {
-  return hasMember(kept, 'interfaces') ? (kept as unknown as Owner) : undefined;
+function parseOwner(stored: unknown): Owner | undefined {
+  return hasMember(stored, 'interfaces') ? (stored as unknown as Owner) : undefined;
 }
 
-function parseGuest(kept: unknown): Guest | undefined {
-  return hasMember(kept, 'ownerId') ? (kept as unknown as Guest) : undefined;
+function parseNestedMember(stored: unknown): NestedMember | undefined {
+  return hasMember(stored, 'ownerId') ? (stored as unknown as NestedMember) : undefined;
 }
 
-function hasMember(kept: unknown, name: string): kept is object {
-  return typeof kept === 'object' && kept !== null && name in kept;
+function hasMember(stored: unknown, name: string): stored is object {
+  return typeof stored === 'object' && stored !== null && name in stored;
 }

@@ -14,18 +14,18 @@ const MODE = 0o644;
 const UNIT_BYTES = 64;
 /** musl cannot read longer lines. */
 const MAX_LINE_BYTES = 500;
-const REST_MS = 10_000;
+const REUSE_DELAY_MS = 10_000;
 const LINE_PATTERN = /^([^#])?.*# ([0-9a-f-]{36}) *$/;
 
-interface Place {
+interface LineSlot {
   readonly offset: number;
   readonly size: number;
 }
 
 export class HostsFile {
-  readonly #lines = new Map<string, Place[]>();
+  readonly #lines = new Map<string, LineSlot[]>();
   /** Free slots by size, oldest first. */
-  readonly #free = new Map<number, { readonly place: Place; readonly sinceMs: number }[]>();
+  readonly #free = new Map<number, { readonly place: LineSlot; readonly sinceMs: number }[]>();
   #end: number;
 
   /** Creates the file, or adopts an existing one that containers may still have mounted. */
@@ -42,7 +42,7 @@ export class HostsFile {
       offset += place.size;
       const [, first, containerId] = LINE_PATTERN.exec(line) ?? [];
       if (containerId === undefined) continue;
-      if (first === undefined) this.#rest(place);
+      if (first === undefined) this.#release(place);
       else this.#lines.set(containerId, [...(this.#lines.get(containerId) ?? []), place]);
     }
   }
@@ -75,7 +75,7 @@ export class HostsFile {
       for (const { offset } of places) writeSync(file, '#', offset);
     });
     this.#lines.delete(containerId);
-    for (const place of places) this.#rest(place);
+    for (const place of places) this.#release(place);
   }
 
   #change(write: (file: number) => void): void {
@@ -87,17 +87,17 @@ export class HostsFile {
     }
   }
 
-  #take(size: number): Place {
+  #take(size: number): LineSlot {
     const free = this.#free.get(size);
     const first = free?.[0];
-    if (first !== undefined && this.clock.now().monotonicMs - first.sinceMs >= REST_MS) {
+    if (first !== undefined && this.clock.now().monotonicMs - first.sinceMs >= REUSE_DELAY_MS) {
       free?.shift();
       return first.place;
     }
     return { offset: this.#end, size };
   }
 
-  #rest(place: Place): void {
+  #release(place: LineSlot): void {
     const free = this.#free.get(place.size) ?? [];
     free.push({ place, sinceMs: this.clock.now().monotonicMs });
     this.#free.set(place.size, free);

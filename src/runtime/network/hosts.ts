@@ -45,7 +45,7 @@ export class NetworkHosts {
   /** Adds a new member and returns the path of its hosts file. */
   join(member: NetworkMember): string {
     this.#members.set(member.containerId, member);
-    for (const shared of this.#files.values()) tell(shared, member);
+    for (const shared of this.#files.values()) addMember(shared, member);
     return this.#open(member).path;
   }
 
@@ -72,9 +72,9 @@ export class NetworkHosts {
     const file = new HostsFile(join(this.directory, name), this.clock);
     const shared = { file, networks: [...member.addresses.keys()], users: 1 };
     this.#files.set(name, shared);
-    const told = new Set(file.containers);
-    for (const containerId of told) if (!this.#members.has(containerId)) file.remove(containerId);
-    for (const other of this.#members.values()) if (!told.has(other.containerId)) tell(shared, other);
+    const listed = new Set(file.containers);
+    for (const containerId of listed) if (!this.#members.has(containerId)) file.remove(containerId);
+    for (const other of this.#members.values()) if (!listed.has(other.containerId)) addMember(shared, other);
     return file;
   }
 }
@@ -86,7 +86,7 @@ function nameOf({ addresses }: NetworkMember): string {
 }
 
 /** Adds a member to a hosts file, with one address for each network that they share. */
-function tell({ file, networks }: SharedFile, { addresses, containerId, names }: NetworkMember): void {
+function addMember({ file, networks }: SharedFile, { addresses, containerId, names }: NetworkMember): void {
   for (const network of networks) {
     const address = addresses.get(network);
     if (address !== undefined) file.add(containerId, address, names);

@@ -7,7 +7,7 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import type { AttachedInterface, AttachRequest, InterfaceRequest, Network, Networks, PortMapping } from './network.js';
 
 /** The persisted state of one interface. */
-export interface KeptInterface {
+export interface StoredInterface {
   readonly network: string;
   readonly interfaceName: string;
   readonly info: mesos.NetworkInfo;
@@ -22,7 +22,7 @@ interface Wanted extends Pick<AttachRequest, 'info' | 'interfaceName' | 'portMap
 }
 
 /** Resolves the requested networks. Throws LAUNCH_FAILED for unknown or duplicate ones. */
-export async function findWanted(networks: Networks, infos: readonly mesos.NetworkInfo[]): Promise<readonly Wanted[]> {
+export async function resolveRequestedNetworks(networks: Networks, infos: readonly mesos.NetworkInfo[]): Promise<readonly Wanted[]> {
   const wanted = await Promise.all(
     infos.map(async (info, index) => {
       const { name = '' } = info;
@@ -43,10 +43,10 @@ export async function findWanted(networks: Networks, infos: readonly mesos.Netwo
 export async function attachAll(
   wanted: readonly Wanted[],
   place: Pick<AttachRequest, 'containerId' | 'namespacePath' | 'signal'>,
-  keep: (interfaces: readonly KeptInterface[]) => Promise<void>,
+  keep: (interfaces: readonly StoredInterface[]) => Promise<void>,
 ): Promise<void> {
   const asked = wanted.map(({ network, ...own }) => ({ network, request: { ...own, ...place } }));
-  const keepAll = (results: readonly Pick<KeptInterface, 'attached' | 'plan'>[]) =>
+  const keepAll = (results: readonly Pick<StoredInterface, 'attached' | 'plan'>[]) =>
     keep(
       wanted.map(({ info, interfaceName, network: { name } }, index) => {
         return { network: name, interfaceName, info, ...results[index] };
@@ -65,10 +65,10 @@ export async function attachAll(
   throwFirst(attached);
 }
 
-type Place = Omit<InterfaceRequest, 'interfaceName'>;
+type NamespaceRef = Omit<InterfaceRequest, 'interfaceName'>;
 
 /** Verifies the attached interfaces and throws the first problem. */
-export async function checkAll(networks: Networks, place: Place, interfaces: readonly KeptInterface[]): Promise<void> {
+export async function checkAll(networks: Networks, place: NamespaceRef, interfaces: readonly StoredInterface[]): Promise<void> {
   for (const { attached, interfaceName, network: name, plan } of interfaces) {
     const network = await networks.find(name, plan);
     await network?.check?.({ ...place, interfaceName }, plan, attached?.result);
@@ -76,7 +76,7 @@ export async function checkAll(networks: Networks, place: Place, interfaces: rea
 }
 
 /** Detaches all interfaces. Throws if any detach fails. */
-export async function detachAll(networks: Networks, place: Place, interfaces: readonly KeptInterface[]): Promise<void> {
+export async function detachAll(networks: Networks, place: NamespaceRef, interfaces: readonly StoredInterface[]): Promise<void> {
   const outcomes = await Promise.allSettled(
     interfaces.map(async ({ attached, interfaceName, network: name, plan }) => {
       if (plan === undefined) return;

@@ -5,10 +5,10 @@
 import { readFile } from 'node:fs/promises';
 import { hostname as machineName } from 'node:os';
 
-export type MachineFiles = readonly (readonly [path: string, text: string])[];
+export type HostNetworkFiles = readonly (readonly [path: string, text: string])[];
 
 /** Returns the files' contents for a container with an optional `hostname`. Omits resolv.conf if the host has none. */
-export async function readMachineFiles(hostname: string | undefined): Promise<MachineFiles> {
+export async function readHostNetworkFiles(hostname: string | undefined): Promise<HostNetworkFiles> {
   const [hosts, resolver] = await Promise.all(['/etc/hosts', '/etc/resolv.conf'].map(readText));
   // Resolve the container's own name locally, or lookups of it would wait for a DNS timeout.
   const own = hostname === undefined ? '' : `127.0.1.1\t${hostname}\n`;

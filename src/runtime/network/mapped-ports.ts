@@ -6,16 +6,16 @@ import { namedNetworks } from '../../wire/named-networks.js';
 const MAX_PORT = 65_535;
 
 /** Validates the port mappings against the container's total `resources`. Returns undefined if they are valid. */
-export function findPortFault(
+export function validateNetworkPorts(
   container: mesos.ContainerInfo | undefined,
   resources: readonly mesos.Resource[],
 ): Rejection | undefined {
   const mapped = namedNetworks(container).flatMap((info) => info.port_mappings ?? []);
-  return findMappingFault(mapped, resources, 'network_infos.port_mappings');
+  return validateMappedPorts(mapped, resources, 'network_infos.port_mappings');
 }
 
 /** Validates a list of port mappings. `field` names the list in the error message. */
-export function findMappingFault(
+export function validateMappedPorts(
   mapped: readonly Pick<mesos.NetworkInfo_PortMapping, 'container_port' | 'host_port'>[],
   resources: readonly mesos.Resource[],
   field: string,

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { Duplex } from 'node:stream';
 import { getSystemErrorName } from 'node:util';
 import type { Address } from '../../net/address.js';
-import { dialIn } from '../../net/dial.js';
+import { dialUnixSocketIn } from '../../net/dial.js';
 
 const SOCKET_NAME = 'ports';
 const OUTCOME_BYTES = 4;
@@ -61,7 +61,7 @@ export class PortConnection extends Duplex {
 
   #begin(recordDir: string): void {
     if (this.destroyed) return;
-    const socket = dialIn(recordDir, SOCKET_NAME);
+    const socket = dialUnixSocketIn(recordDir, SOCKET_NAME);
     this.#socket = socket;
     socket.write(Buffer.of(this.target.host === '::1' ? 6 : 4, this.target.port & 0xff, this.target.port >> 8));
     socket.on('data', (chunk: Buffer) => this.#onData(chunk));
@@ -92,7 +92,7 @@ export class PortConnection extends Duplex {
     this.#begun = undefined;
     const errno = begun.readUInt32LE(0);
     if (errno !== 0) {
-      this.destroy(refusal(errno, this.target));
+      this.destroy(connectError(errno, this.target));
       return;
     }
     this.emit('connect');
@@ -101,7 +101,7 @@ export class PortConnection extends Duplex {
 }
 
 /** Builds a connect error in Node's format. */
-function refusal(errno: number, { host: address, port }: Address): Error {
+function connectError(errno: number, { host: address, port }: Address): Error {
   const code = getSystemErrorName(-errno);
   return Object.assign(new Error(`connect ${code} ${address}:${port}`), { code, address, port });
 }

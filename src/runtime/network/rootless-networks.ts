@@ -5,11 +5,11 @@
 import { MesoError } from '../../base/error.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { namedNetworks } from '../../wire/named-networks.js';
-import type { ContainerMemory, MemoryPart } from '../container-memory.js';
+import type { ContainerStateStore, ContainerStateSection } from '../container-memory.js';
 import type { ContainerSpec } from '../containerizer.js';
 import { sendSignal } from '../process/send-signal.js';
 import { findProcess, isSameProcess } from '../process-tree.js';
-import type { OwnInterface } from './container-networks.js';
+import type { ContainerInterface } from './container-networks.js';
 import { portMappingsOf } from './interfaces.js';
 import { canOpenTun, findUserModeProgram, startUserModeNetwork, USER_MODE_ADDRESSES } from './user-mode.js';
 
@@ -24,14 +24,14 @@ interface NetworkRecord {
 }
 
 export interface RootlessNetworksOptions {
-  readonly memory: ContainerMemory;
+  readonly memory: ContainerStateStore;
   readonly bootId: string;
   readonly hasUserNamespaces: boolean;
 }
 
 export class RootlessNetworks {
   readonly #options: RootlessNetworksOptions;
-  readonly #records: MemoryPart<NetworkRecord>;
+  readonly #records: ContainerStateSection<NetworkRecord>;
 
   constructor(options: RootlessNetworksOptions) {
     this.#options = options;
@@ -69,7 +69,7 @@ export class RootlessNetworks {
     await startUserModeNetwork({ program: record.program, pid, portMappings: portMappingsOf(record.info), onSpawned });
   }
 
-  interfacesOf(containerId: string): readonly OwnInterface[] {
+  interfacesOf(containerId: string): readonly ContainerInterface[] {
     const info = this.#records.find(containerId)?.info;
     const { container: address, dns: dnsForwarder } = USER_MODE_ADDRESSES;
     return info === undefined ? [] : [{ network: BRIDGE, info, addresses: [{ version: 4, address }], dnsForwarder }];

@@ -7,7 +7,7 @@ import { addAbortSignal } from 'node:stream';
 import { json } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { MesoError, messageOf } from '../../base/error.js';
-import { dialLocal } from '../../net/dial.js';
+import { dialUnixSocket } from '../../net/dial.js';
 import { SEARCH_PATH } from '../process/search-path.js';
 import { type ChildProcess, killGroup, startProcess } from '../process/start-process.js';
 import type { PortMapping } from './network.js';
@@ -118,7 +118,7 @@ async function addSlirpPort(path: string, mapping: PortMapping, signal: AbortSig
   const { containerPort, hostPort, protocol } = mapping;
   const forward = { proto: protocol, host_addr: '0.0.0.0', host_port: hostPort, guest_port: containerPort };
   const request = JSON.stringify({ execute: 'add_hostfwd', arguments: forward });
-  const socket = addAbortSignal(signal, dialLocal(path));
+  const socket = addAbortSignal(signal, dialUnixSocket(path));
   const { error } = (await json(socket.end(request))) as { error?: { desc?: string } };
   if (error !== undefined)
     throw new Error(`cannot publish ${protocol} port ${hostPort}, which may be in use or need root: ${error.desc}`);

@@ -7,7 +7,7 @@ import type { Logger } from '../../base/system/logger.js';
 import { coalesceRanges, type RangeList, subtractRanges } from '../../offers/resources/resource-value.js';
 import { formatRanges } from '../../offers/resources/value-text.js';
 import { CgroupOwners } from '../cgroups/owners.js';
-import { Rounds } from '../rounds.js';
+import { Poller } from '../rounds.js';
 import { WatchedContainers, type WatchedGroup } from '../watched-containers.js';
 import type { Listeners } from './listeners.js';
 
@@ -21,22 +21,22 @@ export interface PortSettings {
   readonly checkedPorts?: RangeList | undefined;
 }
 
-export class PortWatch {
-  readonly #rounds: Rounds;
+export class PortUsageMonitor {
+  readonly #poller: Poller;
   readonly #owners = new CgroupOwners();
   /** The ports last logged for each container. */
   #reported: ReadonlyMap<string, string> = new Map();
-  readonly containers = new WatchedContainers<RangeList>(() => this.#rounds.begin());
+  readonly containers = new WatchedContainers<RangeList>(() => this.#poller.begin());
 
   constructor(
     private readonly settings: PortSettings,
     private readonly listeners: Listeners,
     private readonly logger: Logger,
   ) {
-    this.#rounds = new Rounds({
+    this.#poller = new Poller({
       intervalMs: settings.watchIntervalMs,
       look: () =>
-        this.#look().catch((error: unknown) => {
+        this.#poll().catch((error: unknown) => {
           logger.warn({ reason: messageOf(error) }, 'cannot see on which ports tasks listen');
         }),
       isNeeded: () => !this.containers.isEmpty,
@@ -44,11 +44,11 @@ export class PortWatch {
   }
 
   async close(): Promise<void> {
-    await this.#rounds.close();
+    await this.#poller.close();
     await this.listeners.close();
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const listeners = await this.listeners.find();
     const groups = this.containers.groups();
     const owners = await this.#owners.find(

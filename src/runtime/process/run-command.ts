@@ -6,7 +6,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { execa } from 'execa';
 import { MesoError } from '../../base/error.js';
-import { findDescriptorLack } from '../../base/system/descriptors.js';
+import { checkFreeDescriptors } from '../../base/system/descriptors.js';
 import { killGroup } from './start-process.js';
 
 export interface CommandOptions {
@@ -45,7 +45,7 @@ export async function runCommand(
 ): Promise<CommandResult> {
   const { signal } = options;
   signal?.throwIfAborted();
-  const lack = findDescriptorLack(DESCRIPTORS);
+  const lack = checkFreeDescriptors(DESCRIPTORS);
   if (lack !== undefined) throw notStarted(program, lack.message, lack);
   const what = [program, ...args].join(' ');
   const child = execa(program, args, {
@@ -61,7 +61,7 @@ export async function runCommand(
   });
   const end = () => {
     killGroup(child);
-    letGo(child);
+    closePipes(child);
   };
   let isLate = false;
   const deadline = setTimeout(() => {
@@ -71,7 +71,7 @@ export async function runCommand(
   signal?.addEventListener('abort', end, { once: true });
   let linger: NodeJS.Timeout | undefined;
   child.once('exit', () => {
-    linger = setTimeout(() => letGo(child), LINGER_MS);
+    linger = setTimeout(() => closePipes(child), LINGER_MS);
   });
   const result = await child;
   clearTimeout(deadline);
@@ -88,7 +88,7 @@ export async function runCommand(
   return { exitStatus: result.exitCode, signal: result.signal, stdout: result.stdout, stderr: result.stderr };
 }
 
-function letGo({ stdout, stderr }: Pick<ChildProcess, 'stdout' | 'stderr'>): void {
+function closePipes({ stdout, stderr }: Pick<ChildProcess, 'stdout' | 'stderr'>): void {
   stdout?.destroy();
   stderr?.destroy();
 }

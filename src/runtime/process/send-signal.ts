@@ -1,7 +1,7 @@
 /** Signals to processes that may end at any time. */
 
 /** Signals every pid, even if some fail (such as a task's sudo), then throws the first error. */
-export function sendToAll(pids: readonly number[], signalNumber: number): void {
+export function sendSignalToAll(pids: readonly number[], signalNumber: number): void {
   const failures = pids.flatMap((pid): unknown[] => {
     try {
       sendSignal(pid, signalNumber);

@@ -1,7 +1,7 @@
 /** Starts long-running subprocesses. The caller must stop them; `killGroup` also kills their children. */
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import { MesoError } from '../../base/error.js';
-import { findDescriptorLack } from '../../base/system/descriptors.js';
+import { checkFreeDescriptors } from '../../base/system/descriptors.js';
 import { nodeCommand } from '../../base/system/node-command.js';
 import { getSupervisorPath } from '../supervisor-path.js';
 
@@ -74,15 +74,15 @@ export function startTiedWorker(
 }
 
 function requireDescriptors(program: string): void {
-  const lack = findDescriptorLack(DESCRIPTORS);
+  const lack = checkFreeDescriptors(DESCRIPTORS);
   if (lack !== undefined) throw new MesoError('OVERLOADED', `cannot run ${program}: ${lack.message}`, { cause: lack });
 }
 
 /** Buffers the tail of a process's stderr and returns a getter for it. */
-export function lastWordsOf({ stderr }: Pick<ChildProcess, 'stderr'>, mostChars: number): () => string {
+export function captureStderrTail({ stderr }: Pick<ChildProcess, 'stderr'>, maxChars: number): () => string {
   let text = '';
   stderr?.on('data', (data: Buffer) => {
-    text = `${text}${data.toString()}`.slice(-mostChars);
+    text = `${text}${data.toString()}`.slice(-maxChars);
   });
   return () => text.trim();
 }

@@ -5,7 +5,7 @@
 import type { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
 import { getSystemErrorMap } from 'node:util';
-import { InTurn } from '../in-turn.js';
+import { SerialQueue } from '../in-turn.js';
 import { getSupervisorPath } from '../supervisor-path.js';
 import { type ChildProcess, startProcess } from './start-process.js';
 
@@ -17,7 +17,7 @@ interface Running {
 export class SystemHelper {
   #running: Running | undefined;
   /** Serializes requests, because responses are matched by order. */
-  readonly #requests = new InTurn();
+  readonly #requests = new SerialQueue();
 
   constructor(private readonly args: readonly string[]) {}
 

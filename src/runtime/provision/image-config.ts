@@ -18,9 +18,9 @@ export function readImageConfig(bytes: Buffer): ImageConfig {
   const { config, created } = fieldsOf(JSON.parse(bytes.toString('utf8')));
   const { Cmd, Entrypoint, Env, WorkingDir } = fieldsOf(config);
   const runtime: ImageRuntime = {
-    entrypoint: wordsOf(Entrypoint),
-    cmd: wordsOf(Cmd),
-    environment: environmentOf(wordsOf(Env) ?? []),
+    entrypoint: stringsOf(Entrypoint),
+    cmd: stringsOf(Cmd),
+    environment: environmentOf(stringsOf(Env) ?? []),
     workingDir: textOf(WorkingDir),
     declarations: readDeclarations(config),
   };
@@ -34,12 +34,12 @@ export function readImageConfig(bytes: Buffer): ImageConfig {
 export function readDeclarations(config: unknown): ImageDeclarations {
   const { Entrypoint, Healthcheck, Shell, StopSignal, User, Volumes } = fieldsOf(config);
   return {
-    hasEntrypoint: wordsOf(Entrypoint) && true,
+    hasEntrypoint: stringsOf(Entrypoint) && true,
     user: textOf(User),
     stopSignal: textOf(StopSignal),
-    volumes: wordsOf(Object.keys(fieldsOf(Volumes))),
+    volumes: stringsOf(Object.keys(fieldsOf(Volumes))),
     healthCheck: Healthcheck ? readHealthCheck(fieldsOf(Healthcheck)) : undefined,
-    shell: wordsOf(Shell),
+    shell: stringsOf(Shell),
   };
 }
 
@@ -47,7 +47,7 @@ function readHealthCheck({ Interval, Retries, StartInterval, StartPeriod, Test, 
   const positive = (value: unknown, unit: number) =>
     typeof value === 'number' && Number.isSafeInteger(value) && value > 0 ? value / unit : undefined;
   return {
-    test: wordsOf(Test),
+    test: stringsOf(Test),
     intervalSeconds: positive(Interval, NS_PER_SECOND),
     timeoutSeconds: positive(Timeout, NS_PER_SECOND),
     startPeriodSeconds: positive(StartPeriod, NS_PER_SECOND),
@@ -65,7 +65,7 @@ function fieldsOf(value: unknown): Fields {
 }
 
 /** Returns the value if it is a non-empty list of strings. */
-function wordsOf(value: unknown): readonly string[] | undefined {
+function stringsOf(value: unknown): readonly string[] | undefined {
   const isList = Array.isArray(value) && value.length > 0 && value.every((word) => typeof word === 'string');
   return isList ? value : undefined;
 }

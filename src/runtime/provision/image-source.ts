@@ -5,18 +5,18 @@
 
 export interface ImageSource {
   /** The image for this machine's platform. Throws ImageFailure. */
-  resolve(signal: AbortSignal): Promise<FoundImage>;
+  resolve(signal: AbortSignal): Promise<ResolvedImage>;
   /** A layer as it is stored there, compressed or not. A broken connection is resumed by the source. Throws ImageFailure. */
-  openLayer(layer: LayerPlace, signal: AbortSignal): AsyncIterable<Buffer>;
+  openLayer(layer: LayerDescriptor, signal: AbortSignal): AsyncIterable<Buffer>;
 }
 
-export interface FoundImage {
+export interface ResolvedImage {
   /** The `sha256:...` digest of the manifest, or of the configuration if an archive has no manifest. */
   readonly digest: string;
   /** The bytes of the image's configuration; their digest was checked. */
   readonly config: Buffer;
   /** The layers, base layer first. */
-  readonly layers: readonly LayerPlace[];
+  readonly layers: readonly LayerDescriptor[];
 }
 
 /** Where a blob is available other than in its registry. */
@@ -26,7 +26,7 @@ export interface BlobAlternatives {
   readonly urls?: readonly string[] | undefined;
 }
 
-export interface LayerPlace extends BlobAlternatives {
+export interface LayerDescriptor extends BlobAlternatives {
   /** Digest of the blob as transferred. Undefined if the source provides none. */
   readonly digest?: string | undefined;
   /** Digest of the uncompressed tar, from the image configuration. It is the layer's key in the store. */

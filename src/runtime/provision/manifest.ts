@@ -2,7 +2,7 @@
  * Parses and validates untrusted Docker (schema 2) and OCI manifests, indexes and layer lists. Pure except for reading
  * the host's platform.
  */
-import { type BlobAlternatives, ImageFailure, type LayerPlace } from './image-source.js';
+import { type BlobAlternatives, ImageFailure, type LayerDescriptor } from './image-source.js';
 import { describePlatform, ownPlatform, type Platform, rankPlatform } from './platform.js';
 import { isDigest } from './reference.js';
 
@@ -109,7 +109,7 @@ export function choosePlatform({ entries }: ImageIndex, own = ownPlatform()): De
 }
 
 /** Pairs the manifest's layers with the diff ids from the image configuration. Throws ImageFailure. */
-export function layersOf({ layers: listed }: ImageManifest, config: Buffer): LayerPlace[] {
+export function layersOf({ layers: listed }: ImageManifest, config: Buffer): LayerDescriptor[] {
   const diffIds = diffIdsOf(config);
   // Docker ignores the media types of layers, and containerd skips entries that are not layers, such as attestations.
   const layers =

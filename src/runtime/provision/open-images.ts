@@ -3,19 +3,19 @@ import { randomUUID } from 'node:crypto';
 import { mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { MesoError } from '../../base/error.js';
-import { isForWantOfRoom } from '../archive/disk-reserve.js';
-import { reasonOf } from '../reason-of.js';
-import { type DiskRoom, readDiskRoom } from '../sandbox/disk-room.js';
+import { isOutOfDiskSpace } from '../archive/disk-reserve.js';
+import { describeSystemError } from '../reason-of.js';
+import { type DiskSpace, readDiskSpace } from '../sandbox/disk-room.js';
 import { rootsDir } from '../sandbox/paths.js';
 import { ImageFailure } from './image-source.js';
 import type { ImageRequest, Images, ImagesOptions, ProvidedImage, StoredImage } from './images.js';
-import { type PullRequest, Pulls } from './pulls.js';
+import { type PullRequest, ImagePuller } from './pulls.js';
 import { canonicalName, parseImageReference } from './reference.js';
 import { Flusher, readBootId } from './store/flusher.js';
 import { ImageList, type ListedImage } from './store/image-list.js';
 import { ImageUses } from './store/image-uses.js';
 import { LayerStore } from './store/layer-store.js';
-import { isOwnName, Trash } from './store/trash.js';
+import { isStoreEntryName, Trash } from './store/trash.js';
 import { asSystem, isDirectoryName, readSystemDirectory } from './system-image.js';
 
 /** Nothing on the disk is touched before `recover`. */
@@ -33,7 +33,7 @@ class LocalImages implements Images {
   readonly #list: ImageList;
   readonly #uses: ImageUses;
   readonly #flusher: Flusher;
-  readonly #pulls: Pulls;
+  readonly #pulls: ImagePuller;
 
   constructor(options: ImagesOptions) {
     const { logger, storeDir, workDir } = options;
@@ -48,14 +48,14 @@ class LocalImages implements Images {
     this.#list = new ImageList(storeDir);
     this.#uses = new ImageUses({ usesDir, layersDir, changesDir, trash: this.#changesTrash });
     this.#flusher = new Flusher(storeDir, this.#list);
-    this.#pulls = new Pulls({
+    this.#pulls = new ImagePuller({
       ...options,
       stagingDir,
       layers: this.#layers,
       list: this.#list,
       trash: this.#trash,
       flusher: this.#flusher,
-      makeRoomFor: (packedBytes) => this.#makeRoomFor(packedBytes),
+      makeRoomFor: (packedBytes) => this.#freeDiskSpaceFor(packedBytes),
     });
   }
 
@@ -65,7 +65,7 @@ class LocalImages implements Images {
     if (this.#list.unflushed().length > 0) this.#flusher.schedule();
     await this.#uses.recover(containerIds);
     // Delete the staging directories of pulls that an agent restart interrupted.
-    const left = (await readdir(this.#dirs.staging)).filter(isOwnName);
+    const left = (await readdir(this.#dirs.staging)).filter(isStoreEntryName);
     for (const name of left) this.#trash.take(join(this.#dirs.staging, name));
     await this.#removeLayers();
   }
@@ -150,19 +150,19 @@ class LocalImages implements Images {
    * Evicts images to free `packedBytes`. The unpacked size is unknown, so a pull may call this repeatedly. Returns
    * false if nothing could be evicted.
    */
-  async #makeRoomFor(packedBytes: number): Promise<boolean> {
-    const { bytes: before } = await readDiskRoom(this.#options.storeDir);
+  async #freeDiskSpaceFor(packedBytes: number): Promise<boolean> {
+    const { bytes: before } = await readDiskSpace(this.#options.storeDir);
     return this.#removeUntil(({ bytes }) => bytes.free > before.free + packedBytes);
   }
 
   /** Evicts least recently used images until `isEnough` holds. Returns whether anything was removed. */
-  async #removeUntil(isEnough: (room: DiskRoom) => boolean): Promise<boolean> {
-    const look = async () => isEnough(await readDiskRoom(this.#options.storeDir));
-    if (await look()) return false;
+  async #removeUntil(isEnough: (room: DiskSpace) => boolean): Promise<boolean> {
+    const hasEnough = async () => isEnough(await readDiskSpace(this.#options.storeDir));
+    if (await hasEnough()) return false;
     let hasGone = await this.#removeLayers();
     await this.#trash.empty();
     for (const image of [...this.#unused([])].sort((a, b) => a.lastUsedAtMs - b.lastUsedAtMs)) {
-      if (await look()) return hasGone;
+      if (await hasEnough()) return hasGone;
       await this.#remove(this.#unused([]).filter(({ digest }) => digest === image.digest));
       await this.#trash.empty();
       hasGone = true;
@@ -186,7 +186,7 @@ class LocalImages implements Images {
       return await this.#pulls.pull(name, request, hold, signal);
     } catch (error) {
       // Completed layers are retained for the next attempt, unless the disk is full.
-      if (isForWantOfRoom(error)) await this.#removeLayers();
+      if (isOutOfDiskSpace(error)) await this.#removeLayers();
       throw error;
     }
   }
@@ -227,7 +227,7 @@ function nameOf({ name }: Pick<ImageRequest, 'name'>): string {
 function asMesoError(name: string, error: unknown): unknown {
   const isOfSystem = error instanceof Error && 'syscall' in error;
   if (isOfSystem)
-    return new MesoError('IMAGE_FAILED', `image ${name} cannot be kept here: ${reasonOf(error)}`, { cause: error });
+    return new MesoError('IMAGE_FAILED', `image ${name} cannot be kept here: ${describeSystemError(error)}`, { cause: error });
   if (!(error instanceof ImageFailure)) return error;
   const suggestions = error.remedy === undefined ? [] : [error.remedy];
   return new MesoError('IMAGE_FAILED', `image ${name} ${error.message}`, { cause: error, suggestions });

@@ -1,18 +1,18 @@
 /** The pull worker's job: resolves an image and downloads its missing layers concurrently. */
 import { randomUUID } from 'node:crypto';
 import { rmSync } from 'node:fs';
-import { Slots } from '../../base/system/slots.js';
+import { Semaphore } from '../../base/system/slots.js';
 import type { Bytes } from '../archive/byte-reader.js';
-import { isForWantOfRoom } from '../archive/disk-reserve.js';
+import { isOutOfDiskSpace } from '../archive/disk-reserve.js';
 import { readImageConfig } from './image-config.js';
-import type { FoundImage, ImageSource, LayerPlace } from './image-source.js';
+import type { ResolvedImage, ImageSource, LayerDescriptor } from './image-source.js';
 import { findInheritedDirectories } from './layers/inherited-directories.js';
 import { storeLayer } from './layers/store-layer.js';
 import type { PulledImage, PullJob } from './pull-messages.js';
-import { type LayerFacts, readLayerFacts } from './store/layer-facts.js';
+import { type LayerMetadata, readLayerMetadata } from './store/layer-facts.js';
 
 /** Number of concurrent layers, so that one can be unpacked while another waits for the network. */
-const LAYERS_AT_ONCE = 3;
+const MAX_CONCURRENT_LAYERS = 3;
 
 export interface PullListener {
   onProgress(bytes: number, totalBytes: number | undefined): void;
@@ -30,16 +30,16 @@ export async function runPullJob(job: PullJob, source: ImageSource, listener: Pu
   const config = readImageConfig(image.config);
   const layers = withoutRepetitions(image.layers);
   const progress = new Progress(layers, listener);
-  const slots = new Slots(LAYERS_AT_ONCE);
-  const bring = async (layer: LayerPlace): Promise<LayerFacts> => {
+  const slots = new Semaphore(MAX_CONCURRENT_LAYERS);
+  const pullLayer = async (layer: LayerDescriptor): Promise<LayerMetadata> => {
     const leave = await slots.take(abort.signal);
     try {
       if (await listener.claim(layer.diffId)) progress.skip(layer);
       else {
-        await storeInRoom(layer, () => source.openLayer(layer, abort.signal), { job, listener, progress });
+        await storeWithEviction(layer, () => source.openLayer(layer, abort.signal), { job, listener, progress });
         listener.onStored(layer.diffId);
       }
-      return readLayerFacts(job.layersDir, layer.diffId);
+      return readLayerMetadata(job.layersDir, layer.diffId);
     } catch (error) {
       abort.abort(error);
       throw error;
@@ -47,7 +47,7 @@ export async function runPullJob(job: PullJob, source: ImageSource, listener: Pu
       leave();
     }
   };
-  const known = await Promise.all(layers.map(async (layer) => ({ diffId: layer.diffId, facts: await bring(layer) })));
+  const known = await Promise.all(layers.map(async (layer) => ({ diffId: layer.diffId, facts: await pullLayer(layer) })));
   return {
     ...config,
     digest: image.digest,
@@ -58,8 +58,8 @@ export async function runPullJob(job: PullJob, source: ImageSource, listener: Pu
 }
 
 /** Stores a layer. If the disk is full, evicts unused images and restarts the download. */
-async function storeInRoom(
-  layer: LayerPlace,
+async function storeWithEviction(
+  layer: LayerDescriptor,
   open: () => Bytes,
   { job, listener, progress }: { readonly job: PullJob; readonly listener: PullListener; readonly progress: Progress },
 ): Promise<void> {
@@ -73,7 +73,7 @@ async function storeInRoom(
     try {
       return await storeLayer(layer, open(), { ...job, stagingDir }, onBytes);
     } catch (error) {
-      if (!isForWantOfRoom(error)) throw error;
+      if (!isOutOfDiskSpace(error)) throw error;
       rmSync(stagingDir, { recursive: true, force: true });
       if (!(await listener.makeRoom(layer.size ?? 0))) throw error;
       progress.onBytes(-passed);
@@ -84,7 +84,7 @@ async function storeInRoom(
 /**
  * Keeps only the topmost copy of a repeated layer. It hides the lower copy anyway, and overlayfs rejects duplicates.
  */
-function withoutRepetitions(layers: FoundImage['layers']): readonly LayerPlace[] {
+function withoutRepetitions(layers: ResolvedImage['layers']): readonly LayerDescriptor[] {
   return layers.filter(({ diffId }, i) => !layers.slice(i + 1).some((upper) => upper.diffId === diffId));
 }
 
@@ -93,7 +93,7 @@ class Progress {
   #total: number | undefined;
 
   constructor(
-    layers: readonly LayerPlace[],
+    layers: readonly LayerDescriptor[],
     private readonly listener: Pick<PullListener, 'onProgress'>,
   ) {
     const sizes = layers.map(({ size }) => size);
@@ -108,7 +108,7 @@ class Progress {
     this.listener.onProgress(this.#bytes, this.#total);
   };
 
-  skip({ size }: LayerPlace): void {
+  skip({ size }: LayerDescriptor): void {
     if (this.#total !== undefined) this.#total -= size ?? 0;
   }
 }

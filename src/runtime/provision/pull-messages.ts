@@ -3,22 +3,22 @@ import type { ImageRuntime } from './images.js';
 import type { CopyJob } from './layers/copy-layers.js';
 import type { ImageReference } from './reference.js';
 import type { RegistryImageOptions } from './registry/open-registry-image.js';
-import type { PlacedDirectory } from './store/layer-facts.js';
+import type { InitialDirectory } from './store/layer-facts.js';
 
 /** The location of an image, as serializable data. */
-export type ImagePlace =
+export type ImageLocation =
   | ({ readonly kind: 'registry' } & RegistryImageOptions)
   | { readonly kind: 'archive'; readonly directory: string; readonly reference: ImageReference };
 
 export interface PullJob {
-  readonly place: ImagePlace;
+  readonly place: ImageLocation;
   /** An empty directory that is exclusive to this pull. */
   readonly stagingDir: string;
   /** The layer store, on the same file system as `stagingDir`. */
   readonly layersDir: string;
 }
 
-export type PullOrder =
+export type PullWorkerCommand =
   | { readonly kind: 'pull'; readonly job: PullJob }
   | { readonly kind: 'copy'; readonly job: CopyJob }
   /** The reply to `claim`. If `isStored` is false, this worker alone downloads the layer. */
@@ -56,7 +56,7 @@ export interface PulledImage {
    * Directories to create in a container's upper layer, parents first: the root, and those that inherit metadata from
    * lower layers.
    */
-  readonly directories: readonly PlacedDirectory[];
+  readonly directories: readonly InitialDirectory[];
   readonly createdAtMs?: number | undefined;
   readonly runtime: ImageRuntime;
 }

@@ -3,20 +3,20 @@
  * processes can still write.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import { NoRoom } from '../archive/disk-reserve.js';
+import { DiskFullError } from '../archive/disk-reserve.js';
 import { deferred } from '../deferred.js';
-import { type ChildProcess, killGroup, lastWordsOf, startWorkerProcess } from '../process/start-process.js';
+import { type ChildProcess, killGroup, captureStderrTail, startWorkerProcess } from '../process/start-process.js';
 import { ImageFailure } from './image-source.js';
 import type { CopyJob } from './layers/copy-layers.js';
-import type { PulledImage, PullJob, PullOrder, PullReport } from './pull-messages.js';
+import type { PulledImage, PullJob, PullWorkerCommand, PullReport } from './pull-messages.js';
 
 /** Timeout for a silent worker. It reports twice a second unless a system call blocks. */
-const SILENCE_MS = 120_000;
+const IDLE_TIMEOUT_MS = 120_000;
 /** How long to wait for a killed worker that the kernel cannot terminate. */
 const DEATH_DEADLINE_MS = 5_000;
-const MAX_COMPLAINT_CHARS = 500;
+const MAX_STDERR_CHARS = 500;
 /** The agent's environment variables that the worker inherits. */
-const PASSED_ON = /^(PATH|LANG|LC_.*|TZ|(https?|no|all)_proxy|SSL_CERT_(FILE|DIR)|NODE_EXTRA_CA_CERTS)$/i;
+const INHERITED_VARIABLES = /^(PATH|LANG|LC_.*|TZ|(https?|no|all)_proxy|SSL_CERT_(FILE|DIR)|NODE_EXTRA_CA_CERTS)$/i;
 
 export interface PullWatcher {
   onProgress(bytes: number, totalBytes: number | undefined): void;
@@ -39,8 +39,8 @@ export async function runCopyProcess(job: CopyJob, signal: AbortSignal): Promise
   await runProcess({ order: { kind: 'copy', job }, signal });
 }
 
-async function runProcess(conversation: Conversation): Promise<PulledImage | undefined> {
-  const { signal } = conversation;
+async function runProcess(context: JobContext): Promise<PulledImage | undefined> {
+  const { signal } = context;
   signal.throwIfAborted();
   const child = startWorkerProcess(import.meta.url, 'pull-worker', {
     environment: environmentOf(process.env),
@@ -48,7 +48,7 @@ async function runProcess(conversation: Conversation): Promise<PulledImage | und
   });
   const ended = endOf(child);
   try {
-    return await converse(child, ended, conversation);
+    return await superviseJob(child, ended, context);
   } finally {
     killGroup(child);
     await Promise.race([ended, delay(DEATH_DEADLINE_MS, undefined, { ref: false })]);
@@ -57,30 +57,30 @@ async function runProcess(conversation: Conversation): Promise<PulledImage | und
 
 /** Resolves to an error that describes the worker's exit. Never rejects. */
 function endOf(child: ChildProcess): Promise<ImageFailure> {
-  const complaint = lastWordsOf(child, MAX_COMPLAINT_CHARS);
+  const stderrTail = captureStderrTail(child, MAX_STDERR_CHARS);
   return new Promise((resolve) => {
     child.once('error', (error) => resolve(new ImageFailure('cannot be pulled', undefined, error)));
     child.once('close', (status, by) => {
       const how = by ?? `status ${status}`;
-      resolve(new ImageFailure(`cannot be pulled: the process that does it ended with ${how}: ${complaint()}`));
+      resolve(new ImageFailure(`cannot be pulled: the process that does it ended with ${how}: ${stderrTail()}`));
     });
   });
 }
 
-interface Conversation {
-  readonly order: PullOrder;
+interface JobContext {
+  readonly order: PullWorkerCommand;
   /** The callbacks of a pull. Undefined for a copy job. */
   readonly watcher?: PullWatcher | undefined;
   readonly signal: AbortSignal;
 }
 
 /** Sends the job and handles the worker's reports until it succeeds or fails. Later reports are ignored. */
-async function converse(
+async function superviseJob(
   child: ChildProcess,
   ended: Promise<ImageFailure>,
-  { order: first, signal, watcher }: Conversation,
+  { order: first, signal, watcher }: JobContext,
 ): Promise<PulledImage | undefined> {
-  const tell = (order: PullOrder): void => {
+  const sendToWorker = (order: PullWorkerCommand): void => {
     // A failed send means that the worker has exited, which is reported separately.
     child.send(order, () => undefined);
   };
@@ -88,22 +88,22 @@ async function converse(
   const onAbort = () => outcome.reject(signal.reason as Error);
   const silence = setTimeout(
     () => outcome.reject(new ImageFailure('cannot be pulled: the process that does it does not answer')),
-    SILENCE_MS,
+    IDLE_TIMEOUT_MS,
   );
   void ended.then(outcome.reject);
   signal.addEventListener('abort', onAbort, { once: true });
   child.on('message', (report: PullReport) => {
     silence.refresh();
-    if (report.kind === 'ready') tell(first);
+    if (report.kind === 'ready') sendToWorker(first);
     else if (report.kind === 'progress') watcher?.onProgress(report.bytes, report.totalBytes);
     else if (report.kind === 'stored') watcher?.onStored(report.diffId);
     else if (report.kind === 'done') outcome.resolve(report.image);
     else if (report.kind === 'failed') outcome.reject(failureOf(report));
     else if (report.kind === 'no-room')
-      void watcher?.makeRoom(report.packedBytes).then((isMore) => tell({ kind: 'room', isMore }), outcome.reject);
+      void watcher?.makeRoom(report.packedBytes).then((isMore) => sendToWorker({ kind: 'room', isMore }), outcome.reject);
     else {
       const { diffId } = report;
-      void watcher?.claim(diffId).then((isStored) => tell({ kind: 'claimed', diffId, isStored }), outcome.reject);
+      void watcher?.claim(diffId).then((isStored) => sendToWorker({ kind: 'claimed', diffId, isStored }), outcome.reject);
     }
   });
   try {
@@ -116,13 +116,13 @@ async function converse(
 }
 
 function failureOf({ lacksRoom, message, remedy }: Extract<PullReport, { readonly kind: 'failed' }>): ImageFailure {
-  return new ImageFailure(message, remedy, lacksRoom ? new NoRoom(message) : undefined);
+  return new ImageFailure(message, remedy, lacksRoom ? new DiskFullError(message) : undefined);
 }
 
 function environmentOf(own: NodeJS.ProcessEnv): Readonly<Record<string, string>> {
   return Object.fromEntries(
     Object.entries(own).flatMap(([name, value]) =>
-      value !== undefined && PASSED_ON.test(name) ? [[name, value]] : [],
+      value !== undefined && INHERITED_VARIABLES.test(name) ? [[name, value]] : [],
     ),
   );
 }

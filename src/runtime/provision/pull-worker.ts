@@ -3,14 +3,14 @@
  * archive data. It terminates after its job, or at once when the agent exits.
  */
 import { messageOf } from '../../base/error.js';
-import { isForWantOfRoom } from '../archive/disk-reserve.js';
+import { isOutOfDiskSpace } from '../archive/disk-reserve.js';
 import { type Deferred, deferred } from '../deferred.js';
 import { killGroup } from '../process/start-process.js';
 import { openArchiveImage } from './archive/open-archive-image.js';
 import { ImageFailure, type ImageSource } from './image-source.js';
 import { copyLayers } from './layers/copy-layers.js';
 import { runPullJob } from './pull-job.js';
-import type { PulledImage, PullJob, PullOrder, PullReport } from './pull-messages.js';
+import type { PulledImage, PullJob, PullWorkerCommand, PullReport } from './pull-messages.js';
 import { openRegistryImage } from './registry/open-registry-image.js';
 
 const REPORT_INTERVAL_MS = 500;
@@ -18,7 +18,7 @@ const REPORT_INTERVAL_MS = 500;
 let progress: PullReport = { kind: 'progress', bytes: 0 };
 const claims = new Map<string, (isStored: boolean) => void>();
 /** The pending request to free disk space, shared by all waiting layers. */
-let room: Deferred<boolean> | undefined;
+let spaceRequest: Deferred<boolean> | undefined;
 
 function send(report: PullReport): void {
   if (process.connected) process.send?.(report);
@@ -40,9 +40,9 @@ function pull(job: PullJob): Promise<PulledImage> {
       }),
     onStored: (diffId) => send({ kind: 'stored', diffId }),
     makeRoom: (packedBytes) => {
-      if (room === undefined) send({ kind: 'no-room', packedBytes });
-      room ??= deferred();
-      return room.promise;
+      if (spaceRequest === undefined) send({ kind: 'no-room', packedBytes });
+      spaceRequest ??= deferred();
+      return spaceRequest.promise;
     },
   });
 }
@@ -56,20 +56,20 @@ async function run(work: Promise<PulledImage | undefined>): Promise<void> {
       kind: 'failed',
       message: error instanceof ImageFailure ? error.message : `cannot be had: ${messageOf(error)}`,
       remedy: error instanceof ImageFailure ? error.remedy : undefined,
-      lacksRoom: isForWantOfRoom(error),
+      lacksRoom: isOutOfDiskSpace(error),
     });
   } finally {
     clearInterval(timer);
   }
 }
 
-process.on('message', (order: PullOrder) => {
+process.on('message', (order: PullWorkerCommand) => {
   if (order.kind === 'pull') void run(pull(order.job));
   else if (order.kind === 'copy') void run(copyLayers(order.job).then(() => undefined));
   else if (order.kind === 'claimed') claims.get(order.diffId)?.(order.isStored);
   else {
-    room?.resolve(order.isMore);
-    room = undefined;
+    spaceRequest?.resolve(order.isMore);
+    spaceRequest = undefined;
   }
 });
 process.once('disconnect', () => killGroup({ pid: process.pid }));

@@ -5,14 +5,14 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { Slots } from '../../base/system/slots.js';
+import { Semaphore } from '../../base/system/slots.js';
 import type { ImageRequest, ImagesOptions } from './images.js';
-import type { ImagePlace } from './pull-messages.js';
+import type { ImageLocation } from './pull-messages.js';
 import { runPullProcess } from './pull-process.js';
 import { parseImageReference } from './reference.js';
 import { configsOf, queryCredentialHelper } from './registry/credential-helper.js';
 import type { Credentials } from './registry/docker-config.js';
-import { placesOf } from './registry/places.js';
+import { registryEndpointsOf } from './registry/places.js';
 import { type PullWaiter, SharedPulls } from './shared-pulls.js';
 import type { Flusher } from './store/flusher.js';
 import type { ImageList, ListedImage } from './store/image-list.js';
@@ -25,7 +25,7 @@ export type PullRequest = Omit<ImageRequest, 'containerId'>;
 /** Maximum number of concurrent pulls. It allows for a slow registry tying some of them up. */
 const MAX_PULLS = 8;
 
-export interface PullsOptions
+export interface ImagePullerOptions
   extends Pick<
     ImagesOptions,
     'registry' | 'mirrors' | 'readDockerConfig' | 'runsHelpers' | 'certsDir' | 'stallTimeoutMs'
@@ -39,13 +39,13 @@ export interface PullsOptions
   makeRoomFor(packedBytes: number): Promise<boolean>;
 }
 
-export class Pulls {
-  readonly #options: PullsOptions;
+export class ImagePuller {
+  readonly #options: ImagePullerOptions;
   readonly #claims = new LayerClaims();
   readonly #shared = new SharedPulls();
-  readonly #slots = new Slots(MAX_PULLS);
+  readonly #slots = new Semaphore(MAX_PULLS);
 
-  constructor(options: PullsOptions) {
+  constructor(options: ImagePullerOptions) {
     this.#options = options;
   }
 
@@ -84,7 +84,7 @@ export class Pulls {
     try {
       await mkdir(stagingDir, { mode: 0o700 });
       const pulled = await runPullProcess(
-        { place: await this.#placeOf(request, signal), stagingDir, layersDir: layers.directory },
+        { place: await this.#locate(request, signal), stagingDir, layersDir: layers.directory },
         {
           onProgress: (bytes, totalBytes) => waiter.onProgress(bytes, totalBytes),
           claim: (diffId) => this.#claims.claim(pull, diffId, () => layers.has(diffId)),
@@ -105,14 +105,14 @@ export class Pulls {
     }
   }
 
-  async #placeOf(request: PullRequest, signal: AbortSignal): Promise<ImagePlace> {
+  async #locate(request: PullRequest, signal: AbortSignal): Promise<ImageLocation> {
     const { certsDir, mirrors, readDockerConfig, registry, runsHelpers, stallTimeoutMs } = this.#options;
     const reference = parseImageReference(request.name);
     if (registry.startsWith('/')) return { kind: 'archive', directory: registry, reference };
     const choice = { defaultRegistry: registry, mirrors };
     const sources = { taskConfigs: taskConfigsOf(request), agentConfig: await readDockerConfig?.(), runsHelpers };
     const helperCredentials: Record<string, Credentials> = {};
-    for (const endpoint of placesOf(reference, choice)) {
+    for (const endpoint of registryEndpointsOf(reference, choice)) {
       const credentials = await queryCredentialHelper(sources, endpoint, signal);
       if (credentials !== undefined) helperCredentials[endpoint.name] = credentials;
     }

@@ -10,8 +10,8 @@ import { readFile } from 'node:fs/promises';
 import type { Clock } from '../../base/clock.js';
 import { MesoError } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
-import { timerDelay } from '../../base/timer-delay.js';
-import { readDiskRoom } from './disk-room.js';
+import { clampTimerDelay } from '../../base/timer-delay.js';
+import { readDiskSpace } from './disk-room.js';
 import { type GcRules, GcSchedule, maxAllowedAgeMs, removalDelayMs } from './gc-schedule.js';
 import { mountPointsBelow } from './mount-points.js';
 import { removeTree } from './remove-tree.js';
@@ -52,7 +52,7 @@ export class SandboxCollector {
 
   constructor(private readonly options: CollectorOptions) {
     this.#schedule = new GcSchedule(options);
-    this.#watchTimer = setInterval(() => void this.watchDisk(), timerDelay(options.diskWatchIntervalMs));
+    this.#watchTimer = setInterval(() => void this.watchDisk(), clampTimerDelay(options.diskWatchIntervalMs));
     this.#watchTimer.unref();
   }
 
@@ -98,7 +98,7 @@ export class SandboxCollector {
 
   /** Checks disk usage and deletes the paths that are too old for it. Called at every watch interval. */
   async watchDisk(): Promise<void> {
-    const room = await readDiskRoom(this.options.workDir).catch(() => undefined);
+    const room = await readDiskSpace(this.options.workDir).catch(() => undefined);
     if (room === undefined || this.#closed) return;
     this.#usage = room.usedPart;
     this.#enqueue(this.#schedule.takeForUsage(room.usedPart, this.options.clock.now().monotonicMs));
@@ -155,7 +155,7 @@ export class SandboxCollector {
 
   async #remove(path: string): Promise<void> {
     try {
-      await this.#liftMounts(path);
+      await this.#unmountBelow(path);
       const removal = await removeTree(path);
       if (removal.state === 'failed') throw removal.error;
       if (removal.state === 'removed') this.#succeeded += 1;
@@ -166,7 +166,7 @@ export class SandboxCollector {
     }
   }
 
-  async #liftMounts(path: string): Promise<void> {
+  async #unmountBelow(path: string): Promise<void> {
     const mountPoints = mountPointsBelow(await readFile('/proc/self/mountinfo', 'utf8'), path);
     for (const mountPoint of mountPoints) {
       if (this.options.unmount === undefined) throw new MesoError('REFUSED', `${mountPoint} is mounted`);

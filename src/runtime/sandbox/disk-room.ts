@@ -3,22 +3,22 @@
  */
 import { statfs } from 'node:fs/promises';
 
-export interface DiskRoom {
+export interface DiskSpace {
   /** The used fraction (0..1) of blocks or inodes, whichever is higher. */
   readonly usedPart: number;
-  readonly bytes: Stock;
+  readonly bytes: DiskCapacity;
   /** Inode capacity. Undefined if the file system has no fixed number. */
-  readonly inodes: Stock | undefined;
+  readonly inodes: DiskCapacity | undefined;
 }
 
 /** Free and total bytes or inodes. `free` excludes the reserve for root. */
-export interface Stock {
+export interface DiskCapacity {
   readonly free: number;
   readonly total: number;
 }
 
 /** Returns the usage of the file system that holds `path`. */
-export async function readDiskRoom(path: string): Promise<DiskRoom> {
+export async function readDiskSpace(path: string): Promise<DiskSpace> {
   const { bavail, bfree, blocks, bsize, ffree, files } = await statfs(path);
   return {
     usedPart: Math.max(usedPart(bfree, blocks), usedPart(ffree, files)),

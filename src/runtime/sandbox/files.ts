@@ -33,11 +33,11 @@ export interface FileDownload {
 }
 
 /** Decides whether the client may read a host path. The path contains no symbolic links. */
-export type FileJudge = (hostPath: string) => boolean;
+export type FileAuthorizer = (hostPath: string) => boolean;
 
 export interface FileAccess {
   /** Undefined allows every file. */
-  readonly allows?: FileJudge | undefined;
+  readonly allows?: FileAuthorizer | undefined;
   /**
    * Shows files as they are on disk: a link as a link, and `stdout` as the live file only. Listing anything but a directory is then
    * an error. mesoctl's own clients depend on this view.
@@ -142,7 +142,7 @@ export class SandboxFiles {
   async readOutput(
     virtualPath: string,
     { detach = false, length = MAX_OUTPUT_READ_BYTES, offset }: OutputRequest,
-    allows?: FileJudge,
+    allows?: FileAuthorizer,
   ): Promise<(RetainedRead & { readonly hasLoss: boolean }) | Rejection> {
     const target = this.#find(virtualPath);
     if (isRejection(target)) return target;
@@ -164,7 +164,7 @@ export class SandboxFiles {
   }
 
   /** The whole file as a stream, as long as it is at this moment. For a rotated log, that is the live file. */
-  async download(virtualPath: string, allows?: FileJudge): Promise<FileDownload | Rejection> {
+  async download(virtualPath: string, allows?: FileAuthorizer): Promise<FileDownload | Rejection> {
     const target = this.#find(virtualPath);
     const file = isRejection(target) ? target : await openFile(target, allows);
     if (isRejection(file)) return file;
@@ -195,7 +195,7 @@ export class SandboxFiles {
 }
 
 /** Returns undefined if the target is not a log. The caller then reads it as a plain file, which also reports any error. */
-async function readIfLog(target: Target, range: ByteRange, allows?: FileJudge): Promise<FileRead | undefined> {
+async function readIfLog(target: Target, range: ByteRange, allows?: FileAuthorizer): Promise<FileRead | undefined> {
   const name = target.components.at(-1) ?? '';
   if (!LOG_NAMES.includes(name)) return undefined;
   const directory = await openTarget({ ...target, components: target.components.slice(0, -1) }, allows);
@@ -207,7 +207,7 @@ async function readIfLog(target: Target, range: ByteRange, allows?: FileJudge): 
   }
 }
 
-async function readPlainFile(target: Target, range: ByteRange, allows?: FileJudge): Promise<FileRead | Rejection> {
+async function readPlainFile(target: Target, range: ByteRange, allows?: FileAuthorizer): Promise<FileRead | Rejection> {
   const file = await openFile(target, allows);
   if (isRejection(file)) return file;
   try {
@@ -220,7 +220,7 @@ async function readPlainFile(target: Target, range: ByteRange, allows?: FileJudg
 }
 
 /** Opens a regular file for reading. */
-async function openFile(target: Target, allows: FileJudge | undefined): Promise<FileHandle | Rejection> {
+async function openFile(target: Target, allows: FileAuthorizer | undefined): Promise<FileHandle | Rejection> {
   const named = await openTarget(target, allows);
   if (isRejection(named)) return named;
   try {
@@ -235,7 +235,7 @@ async function openFile(target: Target, allows: FileJudge | undefined): Promise<
   }
 }
 
-async function openTarget(target: Target, allows: FileJudge | undefined): Promise<FileHandle | Rejection> {
+async function openTarget(target: Target, allows: FileAuthorizer | undefined): Promise<FileHandle | Rejection> {
   const opened = await openBelow(target.rootPath, target.components, { minDepth: target.sandboxDepth });
   if (isRejection(opened)) return opened.code === 'not-found' ? noSuchPath(target.virtualPath) : opened;
   let isAllowed = false;

@@ -11,7 +11,7 @@ import { openBelow, pathOfHandle } from './opened-node.js';
 const MAX_LISTED_FILES = 20_000;
 /** Path components that one listing may open to resolve links. Further links are described as links. */
 const MAX_LINK_STEPS = 100_000;
-const STATS_AT_ONCE = 32;
+const STAT_BATCH_SIZE = 32;
 
 /** Where a directory is in its sandbox. */
 export interface SandboxLocation {
@@ -50,8 +50,8 @@ export async function listDirectory(
     };
   };
   const infos: mesos.FileInfo[] = [];
-  for (let from = 0; from < names.length; from += STATS_AT_ONCE) {
-    const described = await Promise.all(names.slice(from, from + STATS_AT_ONCE).map(describe));
+  for (let from = 0; from < names.length; from += STAT_BATCH_SIZE) {
+    const described = await Promise.all(names.slice(from, from + STAT_BATCH_SIZE).map(describe));
     infos.push(...described.filter((info) => info !== undefined));
   }
   return infos;

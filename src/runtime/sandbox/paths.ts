@@ -59,16 +59,16 @@ export function runDir(workDir: string, ids: RunIds): string {
   const { containerId, parentId } = ids;
   if (parentId === undefined) return `${executorDir(workDir, ids)}/runs/${component(containerId)}`;
   const around = runDir(workDir, { ...ids, containerId: parentId, parentId: undefined });
-  return sandboxWithin(around, component(containerId));
+  return nestedSandboxDir(around, component(containerId));
 }
 
 /** Returns the sandbox of a nested container, given its parent's sandbox. */
-export function sandboxWithin(sandboxAround: string, containerId: string): string {
+export function nestedSandboxDir(sandboxAround: string, containerId: string): string {
   return `${sandboxAround}/containers/${containerId}`;
 }
 
 /** Returns the parent's sandbox, given that of a nested container. */
-export function sandboxAround(sandboxDir: string): string {
+export function parentSandboxDir(sandboxDir: string): string {
   return dirname(dirname(sandboxDir));
 }
 

@@ -41,7 +41,7 @@ export async function removeEntry(directory: string, name: Buffer): Promise<Tree
   }
 }
 
-interface Place {
+interface EntryContext {
   readonly isDirectory: boolean;
   /** The root of the tree that is being deleted. */
   readonly top: FileHandle;
@@ -99,7 +99,7 @@ class TreeRemover {
    * Removes one entry. `isDirectory` comes from the listing; trusting it for files is safe, because unlink never
    * removes a directory.
    */
-  async #remove(path: Buffer, { isDirectory, top, depth }: Place): Promise<void> {
+  async #remove(path: Buffer, { isDirectory, top, depth }: EntryContext): Promise<void> {
     try {
       const directory = isDirectory ? await openDirectory(path) : undefined;
       if (directory === undefined) return await unlink(path);

@@ -7,10 +7,10 @@
  */
 import { MesoError } from '../../base/error.js';
 import { conditionsCode, type Instruction, jump, LOAD, OP, statement } from './instructions.js';
-import { ACTIONS, type Circumstances, type Rule, type SeccompProfile } from './profile.js';
-import { isForeign, type SystemCalls } from './system-calls.js';
+import { ACTIONS, type SeccompRuleSelector, type SeccompRule, type SeccompProfile } from './profile.js';
+import { isArchSpecificSystemCall, type SystemCalls } from './system-calls.js';
 
-export interface FilteredMachine {
+export interface SeccompTarget {
   /** The AUDIT_ARCH_* value that the kernel reports with each call. */
   readonly architecture: number;
   /** The architecture's names in profiles. */
@@ -27,8 +27,8 @@ const ENOSYS = 38;
 const LAST_OLD_CALL = 423;
 /** The invalid system call number, -1. */
 const NO_CALL = 0xffff_ffff;
-const MOST_INSTRUCTIONS = 4096;
-const FARTHEST_JUMP = 255;
+const MAX_INSTRUCTIONS = 4096;
+const MAX_JUMP = 255;
 
 /** All calls from this number on, up to the next range. */
 interface Range {
@@ -40,7 +40,7 @@ interface Range {
  * Compiles the filter for the capability set `bounding`. Throws LAUNCH_FAILED if the profile forbids an unknown system
  * call.
  */
-export function compileFilter(profile: SeccompProfile, machine: FilteredMachine, bounding: bigint): Buffer {
+export function compileFilter(profile: SeccompProfile, machine: SeccompTarget, bounding: bigint): Buffer {
   const tree = treeOf(rangesOf(profile, machine, bounding));
   const program = [
     statement(LOAD, ARCHITECTURE),
@@ -49,7 +49,7 @@ export function compileFilter(profile: SeccompProfile, machine: FilteredMachine,
     statement(LOAD, NUMBER),
     ...tree,
   ];
-  if (program.length > MOST_INSTRUCTIONS)
+  if (program.length > MAX_INSTRUCTIONS)
     throw new MesoError(
       'LAUNCH_FAILED',
       `the profile needs ${program.length} instructions, more than a filter can have`,
@@ -64,7 +64,7 @@ export function compileFilter(profile: SeccompProfile, machine: FilteredMachine,
   return bytes;
 }
 
-function rangesOf(profile: SeccompProfile, machine: FilteredMachine, bounding: bigint): readonly Range[] {
+function rangesOf(profile: SeccompProfile, machine: SeccompTarget, bounding: bigint): readonly Range[] {
   const rules = rulesByNumber(profile, machine, bounding);
   const codeOfCall = (number: number) => codeOf(rules.get(number) ?? [], profile.usual);
   checkStart(codeOfCall(machine.calls.get('execve') ?? -1));
@@ -94,25 +94,25 @@ function checkStart([first]: readonly Instruction[]): void {
 
 function rulesByNumber(
   { rules, usual }: SeccompProfile,
-  machine: FilteredMachine,
+  machine: SeccompTarget,
   bounding: bigint,
-): ReadonlyMap<number, readonly Rule[]> {
-  const found = new Map<number, Rule[]>();
+): ReadonlyMap<number, readonly SeccompRule[]> {
+  const found = new Map<number, SeccompRule[]>();
   for (const rule of rules) {
     if (!isInForce(rule, machine, bounding)) continue;
     for (const name of rule.names) {
       const number = machine.calls.get(name);
       if (number !== undefined) found.set(number, [...(found.get(number) ?? []), rule]);
       // Skipping a more permissive rule for an unknown call is safe. Skipping a stricter one is not.
-      else if (strictness(rule.action) < strictness(usual) && !isForeign(name))
+      else if (strictness(rule.action) < strictness(usual) && !isArchSpecificSystemCall(name))
         throw new MesoError('LAUNCH_FAILED', `the profile forbids the system call "${name}", which is not known here`);
     }
   }
   return found;
 }
 
-function isInForce({ excludes, includes }: Rule, machine: FilteredMachine, bounding: bigint): boolean {
-  const isHere = ({ architectures }: Circumstances) =>
+function isInForce({ excludes, includes }: SeccompRule, machine: SeccompTarget, bounding: bigint): boolean {
+  const isHere = ({ architectures }: SeccompRuleSelector) =>
     architectures.some((name) => machine.architectureNames.includes(name));
   const isMet =
     (includes.capabilities & ~bounding) === 0n &&
@@ -135,7 +135,7 @@ function strictness(action: number): number {
   return (action & 0xffff_0000) | 0;
 }
 
-function codeOf(rules: readonly Rule[], usual: number): readonly Instruction[] {
+function codeOf(rules: readonly SeccompRule[], usual: number): readonly Instruction[] {
   const sorted = [...rules].sort((one, other) => strictness(one.action) - strictness(other.action));
   const plain = sorted.find(({ conditions }) => conditions.length === 0);
   return [
@@ -152,7 +152,7 @@ function treeOf(ranges: readonly Range[]): readonly Instruction[] {
   const lower = treeOf(ranges.slice(0, middle));
   const upper = treeOf(ranges.slice(middle));
   const choice =
-    lower.length <= FARTHEST_JUMP
+    lower.length <= MAX_JUMP
       ? [jump(OP.atLeast, first.from, lower.length, 0)]
       : [jump(OP.atLeast, first.from, 0, 1), statement(OP.skip, lower.length)];
   return [...choice, ...lower, ...upper];

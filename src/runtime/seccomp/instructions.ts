@@ -1,5 +1,5 @@
 /** Classic BPF instructions, and comparisons of 64-bit system call arguments in 32-bit halves. Pure. */
-import type { Condition, Rule } from './profile.js';
+import type { Condition, SeccompRule } from './profile.js';
 
 export interface Instruction {
   readonly code: number;
@@ -14,7 +14,7 @@ export const LOAD = 0x20;
 export const OP = { skip: 0x05, equal: 0x15, above: 0x25, atLeast: 0x35, mask: 0x54, return: 0x06 } as const;
 
 const ARGUMENTS_AT = 16;
-const MOST = 0xffff_ffffn;
+const LOW_WORD_MASK = 0xffff_ffffn;
 
 export function statement(code: number, value: number): Instruction {
   return { code, yes: 0, no: 0, value };
@@ -25,11 +25,11 @@ export function jump(code: number, value: number, yes: number, no: number): Inst
 }
 
 /** A jump target: the next instruction, the end of the satisfied condition, or the end of the failed rule. */
-type Way = 'next' | 'holds' | 'fails';
-type Step = readonly [code: number, value: bigint, yes?: Way, no?: Way];
+type JumpTarget = 'next' | 'holds' | 'fails';
+type Step = readonly [code: number, value: bigint, yes?: JumpTarget, no?: JumpTarget];
 
 /** Emits code that returns the rule's action if all conditions hold, and otherwise falls through. */
-export function conditionsCode({ action, conditions }: Rule): readonly Instruction[] {
+export function conditionsCode({ action, conditions }: SeccompRule): readonly Instruction[] {
   const parts = conditions.map(stepsOf);
   const length = parts.flat().length + 1;
   const code: Instruction[] = [];
@@ -45,15 +45,15 @@ export function conditionsCode({ action, conditions }: Rule): readonly Instructi
 }
 
 function stepsOf({ index, operator, other, value }: Condition): readonly Step[] {
-  const place = BigInt(ARGUMENTS_AT + 8 * index);
+  const offset = BigInt(ARGUMENTS_AT + 8 * index);
   const [loadLow, loadHigh]: readonly [Step, Step] = [
-    [LOAD, place],
-    [LOAD, place + 4n],
+    [LOAD, offset],
+    [LOAD, offset + 4n],
   ];
-  const [low, high] = [value & MOST, value >> 32n];
+  const [low, high] = [value & LOW_WORD_MASK, value >> 32n];
   /** Compares the high halves, then the low halves with `code` if those are equal. */
   const compare = (code: number, isWanted: boolean): readonly Step[] => {
-    const [yes, no]: readonly [Way, Way] = isWanted ? ['holds', 'fails'] : ['fails', 'holds'];
+    const [yes, no]: readonly [JumpTarget, JumpTarget] = isWanted ? ['holds', 'fails'] : ['fails', 'holds'];
     return [loadHigh, [OP.above, high, yes, 'next'], [OP.equal, high, 'next', no], loadLow, [code, low, yes, no]];
   };
   switch (operator) {
@@ -77,7 +77,7 @@ function stepsOf({ index, operator, other, value }: Condition): readonly Step[] 
         [OP.equal, wanted >> 32n, 'next', 'fails'],
         loadLow,
         [OP.mask, low],
-        [OP.equal, wanted & MOST, 'holds', 'fails'],
+        [OP.equal, wanted & LOW_WORD_MASK, 'holds', 'fails'],
       ];
     }
   }

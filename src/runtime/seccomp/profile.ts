@@ -4,7 +4,7 @@
  */
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
-import { parseWrittenJsonText } from '../../wire/json.js';
+import { parseHandwrittenJsonText } from '../../wire/json.js';
 import { type CapabilityName, capabilitiesNamed, findCapability } from '../capability-sets.js';
 
 export type Operator = 'NE' | 'LT' | 'LE' | 'EQ' | 'GE' | 'GT' | 'MASKED_EQ';
@@ -19,26 +19,26 @@ export interface Condition {
 }
 
 /** A rule's `includes` or `excludes` selector. Empty fields impose no condition. */
-export interface Circumstances {
+export interface SeccompRuleSelector {
   /** A capability bit set (`capability-sets.ts`). */
   readonly capabilities: bigint;
   readonly architectures: readonly string[];
   readonly leastKernel?: readonly [major: number, minor: number] | undefined;
 }
 
-export interface Rule {
+export interface SeccompRule {
   readonly names: readonly string[];
   /** What the kernel does, as SECCOMP_RET_* with its data. */
   readonly action: number;
   /** All must hold. */
   readonly conditions: readonly Condition[];
-  readonly includes: Circumstances;
-  readonly excludes: Circumstances;
+  readonly includes: SeccompRuleSelector;
+  readonly excludes: SeccompRuleSelector;
 }
 
 export interface SeccompProfile {
   readonly usual: number;
-  readonly rules: readonly Rule[];
+  readonly rules: readonly SeccompRule[];
 }
 
 export const ACTIONS = {
@@ -54,14 +54,14 @@ export const ACTIONS = {
 
 const OPERATORS: ReadonlySet<string> = new Set(['NE', 'LT', 'LE', 'EQ', 'GE', 'GT', 'MASKED_EQ'] satisfies Operator[]);
 const EPERM = 1;
-const MOST_ERRNO = 0xfff;
+const MAX_ERRNO = 0xfff;
 const ARGUMENTS = 6;
-const MOST_VALUE = 0xffff_ffff_ffff_ffffn;
+const MAX_ARGUMENT = 0xffff_ffff_ffff_ffffn;
 
 /** Throws BAD_INPUT with what is wrong. */
 export function parseProfile(text: string): SeccompProfile {
-  const written = parseWrittenJsonText(text);
-  if (isRejection(written)) throw fault(written.message);
+  const written = parseHandwrittenJsonText(text);
+  if (isRejection(written)) throw invalidProfile(written.message);
   const root = membersOf(written, 'it');
   return {
     usual: actionOf(root.defaultAction, root.defaultErrnoRet, 'defaultAction'),
@@ -69,94 +69,94 @@ export function parseProfile(text: string): SeccompProfile {
   };
 }
 
-function ruleOf(written: unknown, place: string): Rule {
-  const rule = membersOf(written, place);
-  const names = textsOf(rule.names ?? (rule.name === undefined ? undefined : [rule.name]), `${place}.names`);
-  if (names.length === 0) throw fault(`${place}.names must name a system call`);
-  const conditions = itemsOf(rule.args, `${place}.args`).map((one, index) =>
-    conditionOf(one, `${place}.args[${index}]`),
+function ruleOf(written: unknown, fieldPath: string): SeccompRule {
+  const rule = membersOf(written, fieldPath);
+  const names = textsOf(rule.names ?? (rule.name === undefined ? undefined : [rule.name]), `${fieldPath}.names`);
+  if (names.length === 0) throw invalidProfile(`${fieldPath}.names must name a system call`);
+  const conditions = itemsOf(rule.args, `${fieldPath}.args`).map((one, index) =>
+    conditionOf(one, `${fieldPath}.args[${index}]`),
   );
   // This is ambiguous: Docker combines the conditions with OR, but readers expect AND.
   if (new Set(conditions.map(({ index }) => index)).size < conditions.length)
-    throw fault(`${place}.args has two conditions on one argument: write two rules`);
+    throw invalidProfile(`${fieldPath}.args has two conditions on one argument: write two rules`);
   return {
     names,
-    action: actionOf(rule.action, rule.errnoRet, `${place}.action`),
+    action: actionOf(rule.action, rule.errnoRet, `${fieldPath}.action`),
     conditions,
-    includes: circumstancesOf(rule.includes, `${place}.includes`),
-    excludes: circumstancesOf(rule.excludes, `${place}.excludes`),
+    includes: parseSelector(rule.includes, `${fieldPath}.includes`),
+    excludes: parseSelector(rule.excludes, `${fieldPath}.excludes`),
   };
 }
 
-function actionOf(name: unknown, errno: unknown, place: string): number {
+function actionOf(name: unknown, errno: unknown, fieldPath: string): number {
   if (typeof name !== 'string' || !Object.hasOwn(ACTIONS, name))
-    throw fault(`${place} must be one of ${Object.keys(ACTIONS).join(', ')}`);
+    throw invalidProfile(`${fieldPath} must be one of ${Object.keys(ACTIONS).join(', ')}`);
   const action = ACTIONS[name as keyof typeof ACTIONS];
   if (action !== ACTIONS.SCMP_ACT_ERRNO && action !== ACTIONS.SCMP_ACT_TRACE) return action;
   const value = errno ?? EPERM;
-  if (typeof value !== 'number' || !Number.isInteger(value) || value < 0 || value > MOST_ERRNO)
-    throw fault(`${place} has an errnoRet that is no error number`);
+  if (typeof value !== 'number' || !Number.isInteger(value) || value < 0 || value > MAX_ERRNO)
+    throw invalidProfile(`${fieldPath} has an errnoRet that is no error number`);
   return action | value;
 }
 
-function conditionOf(written: unknown, place: string): Condition {
-  const { index, op, value, valueTwo = 0 } = membersOf(written, place);
+function conditionOf(written: unknown, fieldPath: string): Condition {
+  const { index, op, value, valueTwo = 0 } = membersOf(written, fieldPath);
   const operator = typeof op === 'string' ? op.replace(/^SCMP_CMP_/, '') : '';
-  if (!OPERATORS.has(operator)) throw fault(`${place}.op must be one of ${[...OPERATORS].join(', SCMP_CMP_')}`);
+  if (!OPERATORS.has(operator)) throw invalidProfile(`${fieldPath}.op must be one of ${[...OPERATORS].join(', SCMP_CMP_')}`);
   if (typeof index !== 'number' || !Number.isInteger(index) || index < 0 || index >= ARGUMENTS)
-    throw fault(`${place}.index must be from 0 to ${ARGUMENTS - 1}`);
+    throw invalidProfile(`${fieldPath}.index must be from 0 to ${ARGUMENTS - 1}`);
   return {
     index,
     operator: operator as Operator,
-    value: argumentOf(value, `${place}.value`),
-    other: argumentOf(valueTwo, `${place}.valueTwo`),
+    value: argumentOf(value, `${fieldPath}.value`),
+    other: argumentOf(valueTwo, `${fieldPath}.valueTwo`),
   };
 }
 
-function argumentOf(value: unknown, place: string): bigint {
+function argumentOf(value: unknown, fieldPath: string): bigint {
   const number = typeof value === 'bigint' || Number.isSafeInteger(value) ? BigInt(value as bigint | number) : -1n;
-  if (number < 0n || number > MOST_VALUE) throw fault(`${place} must be a whole number of 64 bits`);
+  if (number < 0n || number > MAX_ARGUMENT) throw invalidProfile(`${fieldPath} must be a whole number of 64 bits`);
   return number;
 }
 
-function circumstancesOf(written: unknown, place: string): Circumstances {
-  const { arches, caps, minKernel } = membersOf(written ?? {}, place);
+function parseSelector(written: unknown, fieldPath: string): SeccompRuleSelector {
+  const { arches, caps, minKernel } = membersOf(written ?? {}, fieldPath);
   return {
-    capabilities: capabilitiesNamed(textsOf(caps, `${place}.caps`).map((name) => capabilityOf(name, place))),
-    architectures: textsOf(arches, `${place}.arches`),
-    leastKernel: minKernel === undefined ? undefined : kernelOf(minKernel, `${place}.minKernel`),
+    capabilities: capabilitiesNamed(textsOf(caps, `${fieldPath}.caps`).map((name) => capabilityOf(name, fieldPath))),
+    architectures: textsOf(arches, `${fieldPath}.arches`),
+    leastKernel: minKernel === undefined ? undefined : kernelOf(minKernel, `${fieldPath}.minKernel`),
   };
 }
 
-function capabilityOf(text: string, place: string): CapabilityName {
+function capabilityOf(text: string, fieldPath: string): CapabilityName {
   const name = findCapability(text);
-  if (name === undefined) throw fault(`${place}.caps: "${text}" is no capability`);
+  if (name === undefined) throw invalidProfile(`${fieldPath}.caps: "${text}" is no capability`);
   return name;
 }
 
-function kernelOf(written: unknown, place: string): readonly [number, number] {
+function kernelOf(written: unknown, fieldPath: string): readonly [number, number] {
   const [, major, minor] = /^(\d+)\.(\d+)$/.exec(String(written)) ?? [];
-  if (major === undefined) throw fault(`${place} must be a version such as 4.8`);
+  if (major === undefined) throw invalidProfile(`${fieldPath} must be a version such as 4.8`);
   return [Number(major), Number(minor)];
 }
 
-function membersOf(written: unknown, place: string): Readonly<Record<string, unknown>> {
+function membersOf(written: unknown, fieldPath: string): Readonly<Record<string, unknown>> {
   if (typeof written !== 'object' || written === null || Array.isArray(written))
-    throw fault(`${place} must be a JSON object`);
+    throw invalidProfile(`${fieldPath} must be a JSON object`);
   return written as Record<string, unknown>;
 }
 
-function itemsOf(written: unknown, place: string): readonly unknown[] {
-  if (written !== undefined && written !== null && !Array.isArray(written)) throw fault(`${place} must be a list`);
+function itemsOf(written: unknown, fieldPath: string): readonly unknown[] {
+  if (written !== undefined && written !== null && !Array.isArray(written)) throw invalidProfile(`${fieldPath} must be a list`);
   return (written as readonly unknown[] | undefined | null) ?? [];
 }
 
-function textsOf(written: unknown, place: string): readonly string[] {
-  const items = itemsOf(written, place);
-  if (!items.every((item) => typeof item === 'string')) throw fault(`${place} must be a list of texts`);
+function textsOf(written: unknown, fieldPath: string): readonly string[] {
+  const items = itemsOf(written, fieldPath);
+  if (!items.every((item) => typeof item === 'string')) throw invalidProfile(`${fieldPath} must be a list of texts`);
   return items;
 }
 
-function fault(why: string): MesoError {
+function invalidProfile(why: string): MesoError {
   return new MesoError('BAD_INPUT', why);
 }

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { MesoError, messageOf } from '../../base/error.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { ALL_CAPABILITIES } from '../capability-sets.js';
-import { compileFilter, type FilteredMachine } from './filter.js';
+import { compileFilter, type SeccompTarget } from './filter.js';
 import { parseProfile, type SeccompProfile } from './profile.js';
 import { readSystemCalls } from './system-calls.js';
 
@@ -18,19 +18,19 @@ export interface SeccompSettings {
 
 type FilterFor = (bounding: bigint) => Buffer;
 
-const MOST_KEPT = 100;
+const MAX_CACHED_FILTERS = 100;
 
-const MACHINES: Readonly<Record<string, Omit<FilteredMachine, 'calls' | 'kernel'>>> = {
+const MACHINES: Readonly<Record<string, Omit<SeccompTarget, 'calls' | 'kernel'>>> = {
   x64: { architecture: 0xc000_003e, architectureNames: ['amd64', 'x86_64'], foreignFrom: 0x4000_0000 },
   arm64: { architecture: 0xc000_00b7, architectureNames: ['arm64', 'aarch64'] },
 };
 
 export class SeccompProfiles {
   readonly #settings: SeccompSettings;
-  readonly #machine: FilteredMachine;
+  readonly #machine: SeccompTarget;
   readonly #read = new Map<string, { readonly text: string; readonly filterFor: FilterFor }>();
 
-  private constructor(settings: SeccompSettings, machine: FilteredMachine) {
+  private constructor(settings: SeccompSettings, machine: SeccompTarget) {
     this.#settings = settings;
     this.#machine = machine;
   }
@@ -55,21 +55,21 @@ export class SeccompProfiles {
   }
 
   /** Returns the filter compiler for a container, or undefined if it is unconfined. Throws LAUNCH_FAILED. */
-  findFor(asked: mesos.SeccompInfo | undefined): FilterFor | undefined {
-    const { profile_name: name, unconfined } = asked ?? {};
+  findFor(requested: mesos.SeccompInfo | undefined): FilterFor | undefined {
+    const { profile_name: name, unconfined } = requested ?? {};
     if (unconfined === true && name !== undefined)
-      throw refusal("Only one of 'profile_name' or 'unconfined' is allowed in linux_info.seccomp");
+      throw launchFailed("Only one of 'profile_name' or 'unconfined' is allowed in linux_info.seccomp");
     if (unconfined === true) return undefined;
-    if (asked !== undefined && name === undefined) throw refusal('Missing Seccomp profile name');
+    if (requested !== undefined && name === undefined) throw launchFailed('Missing Seccomp profile name');
     const chosen = name ?? this.#settings.seccompProfileName;
     return chosen === undefined ? undefined : this.#find(chosen);
   }
 
   #find(name: string): FilterFor {
     const directory = this.#settings.seccompConfigDir;
-    if (directory === undefined) throw refusal('this agent has no seccomp profiles (--seccomp-config-dir)');
+    if (directory === undefined) throw launchFailed('this agent has no seccomp profiles (--seccomp-config-dir)');
     if (name === '' || name.startsWith('.') || /[/\0]/.test(name))
-      throw refusal(`${JSON.stringify(name)} is not the name of a file in --seccomp-config-dir`);
+      throw launchFailed(`${JSON.stringify(name)} is not the name of a file in --seccomp-config-dir`);
     try {
       // Synchronous: one small file in the page cache. The thread pool costs more.
       const text = readFileSync(join(directory, name), 'utf8');
@@ -79,7 +79,7 @@ export class SeccompProfiles {
       this.#read.set(name, { text, filterFor });
       return filterFor;
     } catch (error) {
-      throw refusal(`the seccomp profile ${name} cannot be used: ${messageOf(error)}`, error);
+      throw launchFailed(`the seccomp profile ${name} cannot be used: ${messageOf(error)}`, error);
     }
   }
 
@@ -89,7 +89,7 @@ export class SeccompProfiles {
     return (bounding) => {
       const filter = made.get(bounding) ?? compileNamed(name, () => compileFilter(profile, this.#machine, bounding));
       // Limit the cache, because tasks can request arbitrary sets.
-      if (made.size === MOST_KEPT) made.clear();
+      if (made.size === MAX_CACHED_FILTERS) made.clear();
       made.set(bounding, filter);
       return filter;
     };
@@ -100,10 +100,10 @@ function compileNamed(name: string, compile: () => Buffer): Buffer {
   try {
     return compile();
   } catch (error) {
-    throw refusal(`the seccomp profile ${name} cannot be used: ${messageOf(error)}`, error);
+    throw launchFailed(`the seccomp profile ${name} cannot be used: ${messageOf(error)}`, error);
   }
 }
 
-function refusal(why: string, cause?: unknown): MesoError {
+function launchFailed(why: string, cause?: unknown): MesoError {
   return new MesoError('LAUNCH_FAILED', why, { cause });
 }

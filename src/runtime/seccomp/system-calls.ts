@@ -5,7 +5,7 @@
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { MesoError } from '../../base/error.js';
-import { waysToSupervisor } from '../supervisor-path.js';
+import { supervisorInstallHints } from '../supervisor-path.js';
 
 export type SystemCalls = ReadonlyMap<string, number>;
 
@@ -15,14 +15,14 @@ export async function readSystemCalls(supervisorPath: string): Promise<SystemCal
     return new Map(Object.entries(JSON.parse(await readFile(path, 'utf8')) as Record<string, number>));
   } catch (error) {
     throw new MesoError('SUPERVISOR_MISSING', `the numbers of system calls cannot be read from ${path}`, {
-      suggestions: waysToSupervisor(),
+      suggestions: supervisorInstallHints(),
       cause: error,
     });
   }
 }
 
 /** Whether the system call exists only on some architectures. */
-export function isForeign(name: string): boolean {
+export function isArchSpecificSystemCall(name: string): boolean {
   return FOREIGN.has(name);
 }
 

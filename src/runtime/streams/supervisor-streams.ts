@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { MesoError, messageOf } from '../../base/error.js';
-import { dialIn } from '../../net/dial.js';
-import { writeOut } from '../../net/write-out.js';
+import { dialUnixSocketIn } from '../../net/dial.js';
+import { writeWithBackPressure } from '../../net/write-out.js';
 import type { ContainerStreams } from './container-streams.js';
 import { type ContainerOutput, encodeInput, encodeWindow, OutputDecoder, type WindowSize } from './frames.js';
 
@@ -20,7 +20,7 @@ export class SupervisorStreams implements ContainerStreams {
   /** Connects to a container launched with `streams`. Throws NOT_FOUND if no supervisor listens in `recordDir`. */
   static async open(recordDir: string): Promise<SupervisorStreams> {
     try {
-      const socket = dialIn(recordDir, SOCKET_NAME);
+      const socket = dialUnixSocketIn(recordDir, SOCKET_NAME);
       await once(socket, 'connect');
       return new SupervisorStreams(socket);
     } catch (error) {
@@ -61,6 +61,6 @@ export class SupervisorStreams implements ContainerStreams {
 
   async #send(frame: Buffer): Promise<void> {
     const socket = this.#socket;
-    if (socket.writable) await writeOut(socket, frame);
+    if (socket.writable) await writeWithBackPressure(socket, frame);
   }
 }

@@ -10,22 +10,22 @@ import { type ContainerSpec, SANDBOX_IN_ROOT } from '../containerizer.js';
 import { isBelow } from '../path-below.js';
 import { checkHostPath, hostPathOf } from './host-path.js';
 import { containerPathOf, findOverlap, pathInside } from './volume.js';
-import type { FoundVolume } from './volume-mounts.js';
+import type { ResolvedVolume } from './volume-mounts.js';
 
 const FIELD = 'container.volumes';
 /** The directory of a sandbox in which volumes are mounted before they cover a path of the host (host-mount-points.ts). */
 export const STAGING_DIR = '.mesoctl-volumes';
 
-export interface AskedVolume {
+export interface RequestedVolume {
   readonly asked: mesos.Volume;
   readonly containerPath: string;
   readonly readOnly: boolean;
 }
 
 /** Throws MesoError LAUNCH_FAILED. */
-export function askedVolumes(spec: ContainerSpec): readonly AskedVolume[] {
+export function requestedVolumes(spec: ContainerSpec): readonly RequestedVolume[] {
   const all = (spec.containerInfo?.volumes ?? []).map((asked) => {
-    return { asked, containerPath: accept(placeOf(spec, asked)), readOnly: asked.mode === 'RO' };
+    return { asked, containerPath: accept(mountPointOf(spec, asked)), readOnly: asked.mode === 'RO' };
   });
   // A secret is mounted first, so a volume around it would hide it.
   const secrets = all
@@ -41,7 +41,7 @@ export function askedVolumes(spec: ContainerSpec): readonly AskedVolume[] {
 
 /** Runs every check of a container's volumes that needs no file system. Throws MesoError LAUNCH_FAILED. */
 export function checkVolumes(spec: ContainerSpec): void {
-  for (const volume of askedVolumes(spec)) {
+  for (const volume of requestedVolumes(spec)) {
     const hostPath = hostPathOf(volume.asked);
     if (hostPath === undefined) findInSandbox(spec, volume);
     else checkHostPath(hostPath);
@@ -63,8 +63,8 @@ export function checkHostMountPoint(path: string): string | Rejection {
 /** Resolves a volume whose source is in a sandbox. Returns undefined for other volumes. Throws LAUNCH_FAILED. */
 export function findInSandbox(
   spec: ContainerSpec,
-  { asked: { host_path, source }, ...seen }: AskedVolume,
-): FoundVolume | undefined {
+  { asked: { host_path, source }, ...seen }: RequestedVolume,
+): ResolvedVolume | undefined {
   if (host_path !== undefined && !host_path.startsWith('/'))
     return { ...seen, ...directoryOf(spec, accept(pathInside(host_path, `${FIELD}.host_path`)), seen.readOnly) };
   if (source?.sandbox_path === undefined) return undefined;
@@ -80,7 +80,7 @@ export function findInSandbox(
 }
 
 /** An absolute path lies in the container's image, or on the host if it has none. */
-function placeOf({ root }: ContainerSpec, volume: mesos.Volume): string | Rejection {
+function mountPointOf({ root }: ContainerSpec, volume: mesos.Volume): string | Rejection {
   const given = volume.container_path;
   const field = `${FIELD}.container_path`;
   if (!given.startsWith('/')) return containerPathOf(given, field);
@@ -97,7 +97,7 @@ function directoryOf(
   { sandboxDir, volumes = [] }: Pick<ContainerSpec, 'sandboxDir' | 'volumes'>,
   inside: string,
   readOnly: boolean,
-): Omit<FoundVolume, 'containerPath'> {
+): Omit<ResolvedVolume, 'containerPath'> {
   const volume = volumes.find(({ containerPath }) => `${inside}/`.startsWith(`${containerPath}/`));
   if (volume === undefined) return { source: sandboxDir, inside, readOnly };
   const rest = inside.slice(volume.containerPath.length + 1);

@@ -11,18 +11,18 @@ import type { LaunchContribution } from '../isolators/isolator.js';
 import { isMask } from '../isolators/namespaces-mnt.js';
 import type { Owner } from '../sandbox/make-below.js';
 import type { UserIds } from '../users.js';
-import { type AskedVolume, findInSandbox } from './asked-volumes.js';
-import { giveEmpty } from './drivers/give-empty.js';
+import { type RequestedVolume, findInSandbox } from './asked-volumes.js';
+import { chownIfEmpty } from './drivers/give-empty.js';
 import { stageHostMounts } from './host-mount-points.js';
 import { findHostPath, hostPathOf } from './host-path.js';
 import { openImageVolume } from './image-volume.js';
-import { placeVolumes } from './place-volumes.js';
-import { type FoundVolume, mountVolumes } from './volume-mounts.js';
+import { createMountPoints } from './place-volumes.js';
+import { type ResolvedVolume, mountVolumes } from './volume-mounts.js';
 
 /** Turns the 0750 of a new persistent volume into the 0755 of a Docker volume. */
 const READABLE_BY_ALL = 0o055;
 
-interface Surroundings {
+interface VolumeContext {
   readonly topDir?: string | undefined;
   /** The task's user. */
   readonly owner: Owner;
@@ -40,12 +40,12 @@ interface Surroundings {
   readonly imageDirs: readonly string[];
 }
 
-/** Prepares the persistent volumes and those from `askedVolumes`, and returns their mounts. Throws LAUNCH_FAILED. */
-export async function bringVolumes(
+/** Prepares the persistent volumes and those from `requestedVolumes`, and returns their mounts. Throws LAUNCH_FAILED. */
+export async function prepareContainerVolumes(
   spec: ContainerSpec,
-  asked: readonly AskedVolume[],
+  asked: readonly RequestedVolume[],
   contributions: readonly LaunchContribution[],
-  { creationDirs, hasOtherIds, hostUser, imageDirs, isAgentRoot, mounts, owner, seenAs, topDir }: Surroundings,
+  { creationDirs, hasOtherIds, hostUser, imageDirs, isAgentRoot, mounts, owner, seenAs, topDir }: VolumeContext,
 ): Promise<LaunchContribution> {
   const { sandboxDir, volumes: persistent = [] } = spec;
   if (persistent.length + asked.length === 0) return {};
@@ -65,7 +65,7 @@ export async function bringVolumes(
   const secrets = new Map(contributions.flatMap(({ secretFiles }) => [...(secretFiles ?? [])]));
   const images = [...(spec.imageVolumes ?? [])];
   const isNobody = seenAs.uid !== owner.uid;
-  const find = async (volume: AskedVolume): Promise<FoundVolume> => {
+  const find = async (volume: RequestedVolume): Promise<ResolvedVolume> => {
     const { asked: wanted, containerPath, readOnly } = volume;
     const image = wanted.image === undefined ? undefined : images.shift();
     if (image !== undefined) {
@@ -85,13 +85,13 @@ export async function bringVolumes(
       };
     return findInSandbox(spec, volume) ?? notFound(volume);
   };
-  const found: FoundVolume[] = persistent.map((volume) => ({ ...volume, isPersistent: true }));
+  const found: ResolvedVolume[] = persistent.map((volume) => ({ ...volume, isPersistent: true }));
   // Resolve sequentially, because a volume may refer to a directory that an earlier one creates.
   for (const volume of asked) found.push(await find(volume));
   const staged = spec.root === undefined ? await stageHostMounts(found, { ...rules, sandboxDir }) : undefined;
   const volumes = staged?.volumes ?? found;
-  if (spec.docker !== undefined && isAgentRoot) await giveNewVolumes(volumes, seenAs, hostUser ?? { uid: 0, gid: 0 });
-  await placeVolumes({ sandboxDir, topDir, volumes, mounts, owner, ownerInVolumes: seenAs });
+  if (spec.docker !== undefined && isAgentRoot) await chownNewVolumes(volumes, seenAs, hostUser ?? { uid: 0, gid: 0 });
+  await createMountPoints({ sandboxDir, topDir, volumes, mounts, owner, ownerInVolumes: seenAs });
   if (!mounts) return {};
   const contribution = mountVolumes(spec, volumes, {
     hiding,
@@ -110,17 +110,17 @@ export async function bringVolumes(
  * Sets the owner that a new volume has unless the image has a directory at its path. That is the container's root, as under Docker, or the task's
  * user for a volume that is only in the sandbox.
  */
-async function giveNewVolumes(volumes: readonly FoundVolume[], user: Owner, containerRoot: Owner): Promise<void> {
+async function chownNewVolumes(volumes: readonly ResolvedVolume[], user: Owner, containerRoot: Owner): Promise<void> {
   const persistent = volumes.filter(({ isPersistent }) => isPersistent === true);
   const inImage = new Set(
     persistent.filter(({ containerPath }) => containerPath.startsWith('/')).map(({ source }) => resolve(source)),
   );
   for (const { readOnly, source } of persistent) {
-    if (inImage.has(resolve(source))) await giveEmpty(source, containerRoot, READABLE_BY_ALL);
-    else if (!readOnly) await giveEmpty(source, user);
+    if (inImage.has(resolve(source))) await chownIfEmpty(source, containerRoot, READABLE_BY_ALL);
+    else if (!readOnly) await chownIfEmpty(source, user);
   }
 }
 
-function notFound({ containerPath }: AskedVolume): ContainerVolume {
+function notFound({ containerPath }: RequestedVolume): ContainerVolume {
   throw new MesoError('LAUNCH_FAILED', `nobody here brings what the volume '${containerPath}' is to show`);
 }

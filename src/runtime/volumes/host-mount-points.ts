@@ -16,11 +16,11 @@ import type { MountStep } from '../launcher/launch-plan.js';
 import { isBelow } from '../path-below.js';
 import { checkHostMountPoint, isKernelPath, STAGING_DIR } from './asked-volumes.js';
 import { findOverlap } from './volume.js';
-import type { FoundVolume } from './volume-mounts.js';
+import type { ResolvedVolume } from './volume-mounts.js';
 
 export interface StagedVolumes {
   /** All volumes, with a path in the sandbox in place of each absolute one. */
-  readonly volumes: readonly FoundVolume[];
+  readonly volumes: readonly ResolvedVolume[];
   /** The last mounts of the container. */
   readonly mounts: readonly MountStep[];
   /** Whether the container sees other files at a path of the host than the host does. */
@@ -33,7 +33,7 @@ interface MountPointRules {
 }
 
 /** Throws MesoError LAUNCH_FAILED. */
-export async function stageHostMounts(volumes: readonly FoundVolume[], rules: MountPointRules): Promise<StagedVolumes> {
+export async function stageHostMounts(volumes: readonly ResolvedVolume[], rules: MountPointRules): Promise<StagedVolumes> {
   const { sandboxDir } = rules;
   const staged = volumes.filter(({ containerPath }) => !containerPath.startsWith('/'));
   const mounts: MountStep[] = [];
@@ -60,7 +60,7 @@ export async function stageHostMounts(volumes: readonly FoundVolume[], rules: Mo
   return { volumes: staged, mounts, replacesHostFiles };
 }
 
-async function checkTarget(volume: FoundVolume, target: string, rules: MountPointRules): Promise<void> {
+async function checkTarget(volume: ResolvedVolume, target: string, rules: MountPointRules): Promise<void> {
   const checked = checkHostMountPoint(target);
   if (isRejection(checked)) throw new MesoError('LAUNCH_FAILED', checked.message);
   if (rules.hiddenDirs.some((directory) => isBelow(target, directory)))
@@ -82,6 +82,6 @@ function emptyDirectoryAt(target: string): MountStep {
   return { source: 'staging', target, type: 'tmpfs', flags, data: 'size=4k,mode=755' };
 }
 
-function mountPointError({ containerPath }: FoundVolume, cause: string): MesoError {
+function mountPointError({ containerPath }: ResolvedVolume, cause: string): MesoError {
   return new MesoError('LAUNCH_FAILED', `container.volumes.container_path '${containerPath}' ${cause}`);
 }

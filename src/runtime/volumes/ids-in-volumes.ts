@@ -18,7 +18,7 @@ const { EINVAL, ENOSYS, EOPNOTSUPP, EPERM } = constants.errno;
  * Errors which mean that ID-mapped mounts are unsupported. Other errors may be transient and must not disable a
  * container's user namespace.
  */
-const LACKS: ReadonlySet<number> = new Set([EINVAL, ENOSYS, EOPNOTSUPP, EPERM]);
+const UNSUPPORTED_ERRNOS: ReadonlySet<number> = new Set([EINVAL, ENOSYS, EOPNOTSUPP, EPERM]);
 const CLOSED = 0o700;
 const OPEN = 0o755;
 /**
@@ -32,14 +32,14 @@ const BELOW_ROLES = /^(.+?\/volumes\/roles)(?:\/[^/]+){1,2}/;
  * Returns why the directories cannot have ID-mapped mounts, or undefined if they can. Throws MesoError if the probe is
  * inconclusive.
  */
-export async function findIdsLack(directories: readonly string[], supervisorPath: string): Promise<string | undefined> {
+export async function probeIdMappedMounts(directories: readonly string[], supervisorPath: string): Promise<string | undefined> {
   const { exitStatus, stderr, stdout } = await runCommand(supervisorPath, ['--ids', ...directories], {
     timeoutMs: PROBE_TIMEOUT_MS,
   });
   const [, number, path = ''] = /^(\d+) (.*)\n$/s.exec(stdout) ?? [];
   if (exitStatus === 0 && number === undefined) return undefined;
   const reason = number === undefined ? stderr.trim() : `${path}: ${describeErrno(Number(number))}`;
-  if (!LACKS.has(Number(number)))
+  if (!UNSUPPORTED_ERRNOS.has(Number(number)))
     throw new MesoError('LAUNCH_FAILED', `cannot find out how to mount the persistent volumes: ${reason}`);
   return `the disk cannot shift owners of ${reason}`;
 }
@@ -48,12 +48,12 @@ export async function findIdsLack(directories: readonly string[], supervisorPath
  * Restricts the volumes' parent directories to root, unless `isNeeded` reports that tasks reach volumes through
  * symbolic links.
  */
-export async function closeVolumes(directories: readonly string[], isNeeded: () => boolean): Promise<void> {
-  for (const path of waysTo(directories)) if ((await modeOf(path)) !== CLOSED && !isNeeded()) await chmod(path, CLOSED);
+export async function restrictVolumeAccess(directories: readonly string[], isNeeded: () => boolean): Promise<void> {
+  for (const path of rolesDirsOf(directories)) if ((await modeOf(path)) !== CLOSED && !isNeeded()) await chmod(path, CLOSED);
 }
 
-export async function openVolumes(directories: readonly string[]): Promise<void> {
-  for (const path of waysTo(directories)) if ((await modeOf(path)) === CLOSED) await chmod(path, OPEN);
+export async function allowVolumeAccess(directories: readonly string[]): Promise<void> {
+  for (const path of rolesDirsOf(directories)) if ((await modeOf(path)) === CLOSED) await chmod(path, OPEN);
 }
 
 /**
@@ -67,7 +67,7 @@ export async function isInForeignVolume(path: string, user: UserIds): Promise<bo
   return uid !== user.uid && !isSubordinateId(uid, user) && ![user.gid, ...user.groups].includes(gid);
 }
 
-function waysTo(directories: readonly string[]): ReadonlySet<string> {
+function rolesDirsOf(directories: readonly string[]): ReadonlySet<string> {
   return new Set(directories.flatMap((path) => OWN_DIRECTORY.exec(path)?.[1] ?? []));
 }
 

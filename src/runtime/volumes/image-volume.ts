@@ -9,7 +9,7 @@ import type { ContainerRoot } from '../containerizer.js';
 import type { MountStep } from '../launcher/launch-plan.js';
 
 /** Limit on the layer paths: one page minus the other mount options. */
-const MOST_BYTES = 3700;
+const MAX_PATHS_BYTES = 3700;
 
 export interface ImageVolume {
   /** The directory that contains the merged image. */
@@ -29,7 +29,7 @@ interface Rules {
 export function canMountAsVolume({ changesDir = '', layers }: ContainerRoot): boolean {
   const paths = [...layers, changesDir, changesDir, changesDir];
   // These characters are special in overlayfs mount options.
-  return Buffer.byteLength(paths.join(':')) <= MOST_BYTES && !paths.some((path) => /[\\:,]/.test(path));
+  return Buffer.byteLength(paths.join(':')) <= MAX_PATHS_BYTES && !paths.some((path) => /[\\:,]/.test(path));
 }
 
 /** Throws MesoError LAUNCH_FAILED. */

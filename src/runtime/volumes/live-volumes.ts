@@ -11,8 +11,8 @@ import { lstat, readdir, readFile, readlink, rmdir, stat, unlink } from 'node:fs
 import { MesoError, messageOf } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import type { Logger } from '../../base/system/logger.js';
-import type { Container, FoundInit } from '../container.js';
-import type { ContainerMemory, MemoryPart } from '../container-memory.js';
+import type { Container, InitProcessId } from '../container.js';
+import type { ContainerStateStore, ContainerStateSection } from '../container-memory.js';
 import {
   type ContainerSpec,
   type ContainerVolume,
@@ -23,8 +23,8 @@ import {
 import { runCommand } from '../process/run-command.js';
 import { openBelow, pathOfHandle } from '../sandbox/opened-node.js';
 import { getSupervisorPath } from '../supervisor-path.js';
-import { closeVolumes, openVolumes } from './ids-in-volumes.js';
-import { placeVolumes } from './place-volumes.js';
+import { restrictVolumeAccess, allowVolumeAccess } from './ids-in-volumes.js';
+import { createMountPoints } from './place-volumes.js';
 import { overlaps } from './task-volume-uses.js';
 
 const MOUNT_TIMEOUT_MS = 30_000;
@@ -39,7 +39,7 @@ interface Attachment extends Pick<ContainerVolume, 'source' | 'containerPath' | 
 }
 
 interface LiveVolumesOptions {
-  readonly memory: ContainerMemory;
+  readonly memory: ContainerStateStore;
   readonly logger: Logger;
   readonly isAgentRoot: boolean;
   readonly supervisorPath: string | undefined;
@@ -49,7 +49,7 @@ interface LiveVolumesOptions {
 
 /** How volumes can be attached to one container. */
 interface Target {
-  readonly init: FoundInit;
+  readonly init: InitProcessId;
   readonly sandboxDir: string;
   readonly hasImage: boolean;
   readonly canMount: boolean;
@@ -59,7 +59,7 @@ interface Target {
 
 export class LiveVolumes {
   readonly #options: LiveVolumesOptions;
-  readonly #records: MemoryPart<readonly Attachment[]>;
+  readonly #records: ContainerStateSection<readonly Attachment[]>;
 
   constructor(options: LiveVolumesOptions) {
     this.#options = options;
@@ -132,9 +132,9 @@ export class LiveVolumes {
     const attachment = { source, containerPath, readOnly, inode: await inodeOf(source), isLink: !target.canMount };
     await this.#records.keep(containerId, [...others, { ...attachment, isComplete: false }]);
     const { gid, uid } = await lstat(sandboxDir);
-    await placeVolumes({ sandboxDir, volumes: [volume], mounts: target.canMount, owner: { uid, gid } });
+    await createMountPoints({ sandboxDir, volumes: [volume], mounts: target.canMount, owner: { uid, gid } });
     if (target.canMount) await this.#mount(target, volume);
-    else if (this.#options.isAgentRoot) await openVolumes([source]);
+    else if (this.#options.isAgentRoot) await allowVolumeAccess([source]);
     await this.#records.keep(containerId, [...others, { ...attachment, isComplete: true }]);
   }
 
@@ -143,7 +143,7 @@ export class LiveVolumes {
     const { hasLinks, supervisorPath = getSupervisorPath() } = this.#options;
     if (!(await isEmptyDirectory(sandboxDir, containerPath)))
       throw new Error('its path in the sandbox is not an empty directory');
-    if (isShifted) await closeVolumes([source], hasLinks);
+    if (isShifted) await restrictVolumeAccess([source], hasLinks);
     const paths = [source, sandboxDir, hasImage ? SANDBOX_IN_ROOT : sandboxDir, containerPath];
     const modes = [readOnly ? 'ro' : 'rw', isShifted ? 'shifted' : 'plain'];
     const args = ['--mount', String(init.pid), String(init.startTicks), ...paths, ...modes];

@@ -12,17 +12,17 @@ import type { ContainerVolume } from '../containerizer.js';
 import { isBelow } from '../path-below.js';
 import { makeBelow, type Owner } from '../sandbox/make-below.js';
 import { openBelow, pathOfHandle } from '../sandbox/opened-node.js';
-import type { FoundVolume } from './volume-mounts.js';
+import type { ResolvedVolume } from './volume-mounts.js';
 
 const DIRECTORY = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;
 
-export interface VolumePlaces {
+export interface MountPointOptions {
   readonly sandboxDir: string;
   /**
    * The directory below which tasks control the path to the sandbox. Undefined if the agent controls the whole path.
    */
   readonly topDir?: string | undefined;
-  readonly volumes: readonly FoundVolume[];
+  readonly volumes: readonly ResolvedVolume[];
   /** Whether the container has a mount namespace. Without one, volumes are symbolic links. */
   readonly mounts: boolean;
   /** The task's user, who owns the created entries. */
@@ -32,7 +32,7 @@ export interface VolumePlaces {
 }
 
 /** Throws MesoError LAUNCH_FAILED. */
-export async function placeVolumes(places: VolumePlaces): Promise<void> {
+export async function createMountPoints(places: MountPointOptions): Promise<void> {
   const { mounts, owner, ownerInVolumes = owner, sandboxDir, topDir, volumes } = places;
   for (const volume of volumes) {
     const { containerPath, inside, isPersistent = false, source } = volume;

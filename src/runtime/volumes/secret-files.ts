@@ -8,13 +8,13 @@ import { chown, mkdir, rm, rmdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { ContainerSpec } from '../containerizer.js';
-import { freeInMemory, isOwn } from '../runtime-dir.js';
+import { tmpfsFreeBytes, ensureOwnedDirectory } from '../runtime-dir.js';
 import type { Owner } from '../sandbox/make-below.js';
 
 const PRIVATE_MODE = 0o700;
 const SHARED_MEMORY = '/dev/shm';
 
-interface SecretPlace {
+interface SecretFile {
   readonly containerId: string;
   readonly name: string;
   readonly owner: Owner;
@@ -27,7 +27,7 @@ export class SecretFiles {
 
   /** `runtimeDir` must be unique to this agent. */
   constructor(runtimeDir: string) {
-    this.#directory = placeFor(runtimeDir);
+    this.#directory = secretsDirFor(runtimeDir);
     rmSync(this.#directory, { recursive: true, force: true });
   }
 
@@ -44,7 +44,7 @@ export class SecretFiles {
     return files;
   }
 
-  async #write({ containerId, name, owner }: SecretPlace, secret: Uint8Array): Promise<string> {
+  async #write({ containerId, name, owner }: SecretFile, secret: Uint8Array): Promise<string> {
     const directory = join(this.#directory, containerId);
     this.#kept.add(containerId);
     await mkdir(directory, { recursive: true, mode: PRIVATE_MODE });
@@ -63,11 +63,11 @@ export class SecretFiles {
   }
 }
 
-function placeFor(runtimeDir: string): string {
+function secretsDirFor(runtimeDir: string): string {
   const own = join(runtimeDir, 'secrets');
-  if (freeInMemory(runtimeDir) !== undefined || freeInMemory(SHARED_MEMORY) === undefined) return own;
+  if (tmpfsFreeBytes(runtimeDir) !== undefined || tmpfsFreeBytes(SHARED_MEMORY) === undefined) return own;
   const name = createHash('sha256').update(runtimeDir).digest('hex').slice(0, 16);
   const place = join(SHARED_MEMORY, `mesoctl-secrets-${name}`);
   // Any user could have created this name in /dev/shm.
-  return isOwn(place, PRIVATE_MODE) ? place : own;
+  return ensureOwnedDirectory(place, PRIVATE_MODE) ? place : own;
 }

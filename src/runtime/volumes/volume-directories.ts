@@ -17,7 +17,7 @@ import {
   describeVolume,
   rootDirectory,
   type Volume,
-  type VolumePlace,
+  type VolumeDisk,
   volumeDirectory,
   volumesDirectory,
 } from './volume.js';
@@ -102,7 +102,7 @@ export class VolumeDirectories {
    * Returns destroyed volumes whose deletion an agent restart interrupted, except those of the operations in `keys`,
    * which will be repeated. Call it before any change, since later entries may be needed for a rollback.
    */
-  async findLeftovers(places: readonly VolumePlace[], keys: ReadonlySet<string>): Promise<readonly string[]> {
+  async findLeftovers(places: readonly VolumeDisk[], keys: ReadonlySet<string>): Promise<readonly string[]> {
     const found: string[] = [];
     for (const place of places) {
       if (place.kind === 'mount') continue;
@@ -145,7 +145,7 @@ export class VolumeDirectories {
   }
 
   /** Throws if a disk is missing or unmounted, so that its volumes do not end up on another disk. */
-  async #requireRoot(place: VolumePlace): Promise<void> {
+  async #requireRoot(place: VolumeDisk): Promise<void> {
     if (place.kind === 'root') return;
     const root = rootDirectory(this.#options.workDir, place);
     if (!(await lstat(`${root}/.`)).isDirectory()) throw diskError(`${root} is no directory`);
@@ -182,7 +182,7 @@ export class VolumeDirectories {
       );
   }
 
-  #destroyedDirectory(place: VolumePlace): string {
+  #destroyedDirectory(place: VolumeDisk): string {
     return `${volumesDirectory(this.#options.workDir, place)}/${DESTROYED}`;
   }
 }

@@ -8,7 +8,7 @@ import type { LaunchContribution } from '../isolators/isolator.js';
 import type { MountStep } from '../launcher/launch-plan.js';
 
 /** A volume whose source on the host has been resolved. */
-export interface FoundVolume extends ContainerVolume {
+export interface ResolvedVolume extends ContainerVolume {
   /** Whether the source is a host path. `source` is then a real path, and links that appear later are not followed. */
   readonly ofMachine?: boolean | undefined;
   /** Whether this is a persistent volume, whose files are stored with their in-container uids and gids. */
@@ -21,7 +21,7 @@ export interface FoundVolume extends ContainerVolume {
   readonly image?: { readonly mount?: MountStep | undefined } | undefined;
 }
 
-interface Surroundings {
+interface MountContext {
   /**
    * Mounts that mask host paths for a container with its own root file system. For other containers, the isolators
    * mount them.
@@ -36,14 +36,14 @@ interface Surroundings {
 
 export function mountVolumes(
   { docker, root, sandboxDir }: Pick<ContainerSpec, 'docker' | 'root' | 'sandboxDir'>,
-  volumes: readonly FoundVolume[],
-  { hasOtherIds, hiding, isHostRoot, isTaskRoot }: Surroundings,
+  volumes: readonly ResolvedVolume[],
+  { hasOtherIds, hiding, isHostRoot, isTaskRoot }: MountContext,
 ): LaunchContribution {
   // Images can contain devices and setuid programs. Inside an image, the host's setuid programs would read
   // configuration that the task controls.
   const foreign = MS_NODEV | (isTaskRoot ? 0 : MS_NOSUID);
-  const isForeign = ({ image, ofMachine }: FoundVolume) => image !== undefined || (ofMachine && root !== undefined);
-  const mount = (volume: FoundVolume, target: string): MountStep => {
+  const isForeign = ({ image, ofMachine }: ResolvedVolume) => image !== undefined || (ofMachine && root !== undefined);
+  const mount = (volume: ResolvedVolume, target: string): MountStep => {
     const flags = MS_BIND | MS_REC | (volume.readOnly ? MS_RDONLY : 0) | (isForeign(volume) ? foreign : 0);
     const step = { ...sourceOf(volume), target, type: '', flags, data: '' };
     return hasOtherIds && volume.isPersistent === true ? { ...step, keepsIds: true } : step;
@@ -76,7 +76,7 @@ export function mountVolumes(
   };
 }
 
-function sourceOf({ inside, ofMachine, source }: FoundVolume): Pick<MountStep, 'inside' | 'source'> {
+function sourceOf({ inside, ofMachine, source }: ResolvedVolume): Pick<MountStep, 'inside' | 'source'> {
   if (ofMachine === true) return { source: '/', inside: source.slice(1) };
   return inside === undefined ? { source } : { source, inside };
 }

@@ -10,7 +10,7 @@ import { isPathComponent } from '../sandbox/paths.js';
  * The disk of a volume. On `root` and `path` disks each volume has a subdirectory; on a `mount` disk it is the whole
  * mount point.
  */
-export type VolumePlace =
+export type VolumeDisk =
   | { readonly kind: 'root' }
   | { readonly kind: 'path'; readonly root: string }
   | { readonly kind: 'mount'; readonly root: string };
@@ -18,7 +18,7 @@ export type VolumePlace =
 export interface Volume {
   readonly role: string;
   readonly id: string;
-  readonly place: VolumePlace;
+  readonly place: VolumeDisk;
 }
 
 /** One task's mount of a persistent volume. */
@@ -46,7 +46,7 @@ export function volumeOf(resource: mesos.Resource): Volume | Rejection | undefin
   const role = resource.reservations?.at(-1)?.role ?? '*';
   if (!isPathComponent(id) || !isPathComponent(roleDirectory(role)))
     return reject('invalid', `the volume '${id}' of role '${role}' cannot name a directory`);
-  const place = placeOf(disk.source);
+  const place = diskOf(disk.source);
   return isRejection(place) ? place : { role, id, place };
 }
 
@@ -60,22 +60,22 @@ export function describeVolume({ role, id }: Volume): string {
 }
 
 /** Returns the disks that can hold volumes on an agent with these resources. */
-export function findPlaces(resources: readonly mesos.Resource[]): readonly VolumePlace[] {
-  const places = new Map<string, VolumePlace>([['root', { kind: 'root' }]]);
+export function findVolumeDisks(resources: readonly mesos.Resource[]): readonly VolumeDisk[] {
+  const places = new Map<string, VolumeDisk>([['root', { kind: 'root' }]]);
   for (const { disk } of resources) {
-    const place = placeOf(disk?.source);
+    const place = diskOf(disk?.source);
     if (!isRejection(place)) places.set(JSON.stringify(place), place);
   }
   return [...places.values()];
 }
 
 /** Returns the root directory of a disk. */
-export function rootDirectory(workDir: string, place: VolumePlace): string {
+export function rootDirectory(workDir: string, place: VolumeDisk): string {
   return place.kind === 'root' ? workDir : absoluteRoot(workDir, place.root);
 }
 
 /** Returns the directory that holds a disk's volumes. */
-export function volumesDirectory(workDir: string, place: VolumePlace): string {
+export function volumesDirectory(workDir: string, place: VolumeDisk): string {
   const root = rootDirectory(workDir, place);
   return place.kind === 'mount' ? root : `${root}/volumes`;
 }
@@ -145,7 +145,7 @@ export function pathInside(given: string, field: string): string | Rejection {
   return components.every(isPathComponent) ? components.join('/') : refuse('cannot be the name of a directory');
 }
 
-function placeOf(source: mesos.Resource_DiskInfo_Source | undefined): VolumePlace | Rejection {
+function diskOf(source: mesos.Resource_DiskInfo_Source | undefined): VolumeDisk | Rejection {
   switch (source?.type) {
     case undefined:
       return { kind: 'root' };

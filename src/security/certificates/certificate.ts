@@ -14,16 +14,16 @@ import {
 import { assert } from '../../base/assert.js';
 import type { NodeName } from '../identity.js';
 import { bitString, element, explicit, implicit, objectId, sequence, TAG, time, toPem } from './der.js';
-import { type CertificateName, hostOfRole, nameOf } from './names.js';
+import { type CertificateName, hostOfRole, parseCertificateName } from './names.js';
 
 const DAY_MS = 24 * 3_600_000;
-export const AUTHORITY_DAYS = 20 * 365;
-export const NODE_DAYS = 365;
+export const CA_VALIDITY_DAYS = 20 * 365;
+export const NODE_VALIDITY_DAYS = 365;
 /** Certificates are backdated by this much to tolerate clock skew. */
 const VALID_BEFORE_MS = 3_600_000;
 
 /** A certificate authority (CA): its certificate and private key, in PEM. */
-export interface Authority {
+export interface CertificateAuthority {
   readonly certificate: string;
   readonly key: string;
 }
@@ -41,7 +41,7 @@ export function createKey(): NodeKey {
   };
 }
 
-export function createAuthority({ nowMs, days = AUTHORITY_DAYS }: { nowMs: number; days?: number }): Authority {
+export function createCertificateAuthority({ nowMs, days = CA_VALIDITY_DAYS }: { nowMs: number; days?: number }): CertificateAuthority {
   const { key, publicKey } = createKey();
   const spki = spkiOf(createPublicKey(publicKey));
   const name = nameOfAuthority(spki);
@@ -51,7 +51,7 @@ export function createAuthority({ nowMs, days = AUTHORITY_DAYS }: { nowMs: numbe
     validFromMs: nowMs - VALID_BEFORE_MS,
     validUntilMs: nowMs + days * DAY_MS,
     spki,
-    extensions: ofAuthority(spki),
+    extensions: caExtensions(spki),
   });
   return { certificate, key };
 }
@@ -60,7 +60,7 @@ export function createAuthority({ nowMs, days = AUTHORITY_DAYS }: { nowMs: numbe
  * Cross-signs the new CA certificate `next` with the old CA, so that any TLS client that trusts the old CA can build a
  * chain (RFC 4210, 4.4: "new with old"). The result expires with the earlier of the two CAs.
  */
-export function vouch(authority: Authority, next: string, nowMs: number): string {
+export function crossSign(authority: CertificateAuthority, next: string, nowMs: number): string {
   const [older, newer] = [new X509Certificate(authority.certificate), new X509Certificate(next)];
   const [olderSpki, spki] = [spkiOf(older.publicKey), spkiOf(newer.publicKey)];
   return signed(authority.key, {
@@ -69,12 +69,12 @@ export function vouch(authority: Authority, next: string, nowMs: number): string
     validFromMs: nowMs - VALID_BEFORE_MS,
     validUntilMs: Math.min(Date.parse(older.validTo), Date.parse(newer.validTo)),
     spki,
-    extensions: [...ofAuthority(spki), issuedBy(olderSpki)],
+    extensions: [...caExtensions(spki), issuedBy(olderSpki)],
   });
 }
 
 export interface IssueOptions {
-  readonly authority: Authority;
+  readonly authority: CertificateAuthority;
   /** A PEM public key that satisfies `isNodeKey`. */
   readonly publicKey: string;
   readonly node: NodeName;
@@ -88,12 +88,12 @@ export interface IssueOptions {
 }
 
 /** Issues a node certificate. It never outlives its CA, so verifiers need not check the CA's validity period. */
-export function issue({ authority, publicKey, node, names, nowMs, days = NODE_DAYS }: IssueOptions): string {
+export function issueNodeCertificate({ authority, publicKey, node, names, nowMs, days = NODE_VALIDITY_DAYS }: IssueOptions): string {
   assert(isNodeKey(publicKey), 'only public keys of the curve P-256 get certificates');
   const issuer = new X509Certificate(authority.certificate);
   const issuerSpki = spkiOf(issuer.publicKey);
   const spki = spkiOf(createPublicKey(publicKey));
-  const all: CertificateName[] = [{ kind: 'uri', text: uriOf(node) }, ...[...names, hostOfRole(node.role)].map(nameOf)];
+  const all: CertificateName[] = [{ kind: 'uri', text: nodeUriOf(node) }, ...[...names, hostOfRole(node.role)].map(parseCertificateName)];
   return signed(authority.key, {
     issuer: nameOfAuthority(issuerSpki),
     subject: distinguishedName(`mesoctl ${node.role} ${node.id}`),
@@ -127,7 +127,7 @@ export function isNodeKey(pem: string): boolean {
 }
 
 /** Returns the URI that identifies a node. It is the first subject alternative name of its certificate. */
-export function uriOf({ role, id }: NodeName): string {
+export function nodeUriOf({ role, id }: NodeName): string {
   return `mesoctl://${role}/${id}`;
 }
 
@@ -182,7 +182,7 @@ function serial(): Buffer {
   return bytes;
 }
 
-function ofAuthority(spki: Buffer): readonly Buffer[] {
+function caExtensions(spki: Buffer): readonly Buffer[] {
   return [
     extension('2.5.29.19', true, sequence(element(TAG.boolean, Buffer.from([0xff])))), // basicConstraints: a CA
     extension('2.5.29.15', true, bitString(Buffer.from([0x06]), 1)), // keyUsage: keyCertSign, cRLSign

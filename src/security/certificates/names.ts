@@ -7,18 +7,18 @@ export type CertificateName =
   | { readonly kind: 'address'; readonly bytes: Uint8Array };
 
 /** The TLS server name (SNI) that nodes use with each other. It and its subdomains select the cluster certificate. */
-export const CLUSTER_NAME = 'mesoctl.internal';
+export const CLUSTER_SERVER_NAME = 'mesoctl.internal';
 
 /**
  * Returns a host name shared by the certificates of all nodes of a role, so that name-based tools can verify the role.
  */
 export function hostOfRole(role: NodeRole): string {
-  return `${role}.${CLUSTER_NAME}`;
+  return `${role}.${CLUSTER_SERVER_NAME}`;
 }
 
-export function isOfCluster(host: string): boolean {
+export function isClusterServerName(host: string): boolean {
   const name = host.toLowerCase();
-  return name === CLUSTER_NAME || name.endsWith(`.${CLUSTER_NAME}`);
+  return name === CLUSTER_SERVER_NAME || name.endsWith(`.${CLUSTER_SERVER_NAME}`);
 }
 
 const HOST = /^(?=.{1,253}$)[a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9_])?(\.[a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9_])?)*$/i;
@@ -29,7 +29,7 @@ export function isCertificateName(text: string): boolean {
 }
 
 /** Parses a name that satisfies `isCertificateName`. */
-export function nameOf(text: string): CertificateName {
+export function parseCertificateName(text: string): CertificateName {
   return present(read(text), 'names of certificates are checked before');
 }
 

@@ -14,7 +14,7 @@ export function sealKey(key: string, under: string): Buffer {
 }
 
 /** Decrypts a sealed key. Returns undefined if `under` is the wrong key or the data was modified. */
-export function openKey(sealed: Uint8Array, under: string): string | undefined {
+export function unsealKey(sealed: Uint8Array, under: string): string | undefined {
   const nonce = sealed.subarray(0, NONCE_BYTES);
   const tag = sealed.subarray(NONCE_BYTES, NONCE_BYTES + TAG_BYTES);
   try {

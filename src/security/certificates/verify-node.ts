@@ -5,7 +5,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { type Rejection, reject } from '../../base/rejection.js';
 import type { NodeName } from '../identity.js';
-import { isIssuedBy, isVouchedFor } from './vouchers.js';
+import { isIssuedBy, verifyCrossSignedChain } from './vouchers.js';
 
 export interface VerifyOptions {
   /** Trusted CA certificates, one PEM each. */
@@ -23,10 +23,10 @@ const URI = /^URI:mesoctl:\/\/(master|agent)\/([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0
 export function verifyNode(certificate: X509Certificate, options: VerifyOptions): NodeName | Rejection {
   const { atAnyTime = false, nowMs, vouchers = [] } = options;
   const authorities = options.authorities.map(authorityOf);
-  if (!isOfOne(certificate, authorities) && !isVouchedFor(certificate, vouchers, { authorities, nowMs })) {
+  if (!hasIssuerIn(certificate, authorities) && !verifyCrossSignedChain(certificate, vouchers, { authorities, nowMs })) {
     return reject('unauthenticated', 'The certificate is of another authority than those of this cluster');
   }
-  const name = nameIn(certificate);
+  const name = unverifiedNodeName(certificate);
   if (name === undefined) return reject('unauthenticated', 'The certificate names no node of a cluster');
   const { id, role } = name;
   const here = new Date(nowMs).toISOString();
@@ -46,7 +46,7 @@ export function verifyNode(certificate: X509Certificate, options: VerifyOptions)
 }
 
 /** Extracts the node name from a certificate without verifying it. */
-export function nameIn(certificate: X509Certificate): NodeName | undefined {
+export function unverifiedNodeName(certificate: X509Certificate): NodeName | undefined {
   const [, role, id] = URI.exec(certificate.subjectAltName ?? '') ?? [];
   return id === undefined ? undefined : { role: role === 'master' ? 'master' : 'agent', id };
 }
@@ -71,11 +71,11 @@ export function isKeyOf(key: string, certificate: string): boolean {
 }
 
 /** Whether one of the CAs signed the certificate directly. */
-export function isOf(certificate: X509Certificate, authorities: readonly string[]): boolean {
-  return isOfOne(certificate, authorities.map(authorityOf));
+export function isIssuedByAny(certificate: X509Certificate, authorities: readonly string[]): boolean {
+  return hasIssuerIn(certificate, authorities.map(authorityOf));
 }
 
-function isOfOne(certificate: X509Certificate, authorities: readonly X509Certificate[]): boolean {
+function hasIssuerIn(certificate: X509Certificate, authorities: readonly X509Certificate[]): boolean {
   return authorities.some((authority) => isIssuedBy(certificate, authority));
 }
 
@@ -84,14 +84,14 @@ function isoOf(date: string): string {
 }
 
 /** Size of the cache of parsed CAs. A cluster has one or two, used to verify thousands of nodes. */
-const KEPT = 16;
+const MAX_CACHED_CAS = 16;
 const read = new Map<string, X509Certificate>();
 
 function authorityOf(pem: string): X509Certificate {
   const known = read.get(pem);
   if (known !== undefined) return known;
   const authority = new X509Certificate(pem);
-  if (read.size >= KEPT) read.clear();
+  if (read.size >= MAX_CACHED_CAS) read.clear();
   read.set(pem, authority);
   return authority;
 }

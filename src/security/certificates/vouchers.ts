@@ -5,35 +5,35 @@
 import { X509Certificate } from 'node:crypto';
 
 /** Maximum chain length, enough for half a year of monthly rotations. */
-export const MOST_VOUCHERS = 7;
+export const MAX_CROSS_SIGNED_CHAIN = 7;
 
 /**
- * Selects from `vouchers` (newest first) the unbroken chain from the CA of `certificate` to older CAs. It stops at any
+ * Selects from `crossSigned` (newest first) the unbroken chain from the CA of `certificate` to older CAs. It stops at any
  * that expires before `certificate`, because some clients reject a server whose chain has an expired member.
  */
-export function vouchersFor(certificate: string, vouchers: readonly string[], most = MOST_VOUCHERS): readonly string[] {
-  const way: string[] = [];
+export function crossSignedChainFor(certificate: string, crossSigned: readonly string[], maxLength = MAX_CROSS_SIGNED_CHAIN): readonly string[] {
+  const chain: string[] = [];
   let last = new X509Certificate(certificate);
   const untilMs = Date.parse(last.validTo);
-  for (const pem of vouchers) {
+  for (const pem of crossSigned) {
     const next = new X509Certificate(pem);
-    if (way.length === most || Date.parse(next.validTo) < untilMs) break;
+    if (chain.length === maxLength || Date.parse(next.validTo) < untilMs) break;
     if (isIssuedBy(last, next)) {
-      way.push(pem);
+      chain.push(pem);
       last = next;
     }
   }
-  return way;
+  return chain;
 }
 
-/** Whether the presented chain `shown` leads from `certificate` to one of the trusted CAs. */
-export function isVouchedFor(
+/** Whether the presented chain `presented` leads from `certificate` to one of the trusted CAs. */
+export function verifyCrossSignedChain(
   certificate: X509Certificate,
-  shown: readonly X509Certificate[],
+  presented: readonly X509Certificate[],
   { authorities, nowMs }: { readonly authorities: readonly X509Certificate[]; readonly nowMs: number },
 ): boolean {
   let last = certificate;
-  for (const next of shown.slice(0, MOST_VOUCHERS)) {
+  for (const next of presented.slice(0, MAX_CROSS_SIGNED_CHAIN)) {
     const isValid = Date.parse(next.validFrom) <= nowMs && nowMs <= Date.parse(next.validTo);
     if (!next.ca || !isValid || !isIssuedBy(last, next)) return false;
     if (authorities.some((authority) => isIssuedBy(next, authority))) return true;

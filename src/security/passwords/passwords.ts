@@ -5,7 +5,7 @@
 import { randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
 import { type Rejection, reject } from '../../base/rejection.js';
 
-export interface KeptPassword {
+export interface PasswordHash {
   readonly salt: Uint8Array;
   readonly hash: Uint8Array;
   /** The scrypt parameter N. The next two fields are r and p. */
@@ -19,36 +19,36 @@ const SALT_BYTES = 16;
 const HASH_BYTES = 32;
 /** Memory limit for scrypt: twice what `COSTS` needs. */
 const MAX_MEMORY_BYTES = 64 * 1024 * 1024;
-const AT_ONCE = 2;
-const WAITING = 16;
+const MAX_CONCURRENT = 2;
+const MAX_QUEUED = 16;
 /** Dummy hash, so that checking an unknown user takes as long as checking a known one. */
-const NOBODYS: KeptPassword = { ...COSTS, salt: new Uint8Array(SALT_BYTES), hash: new Uint8Array(HASH_BYTES) };
+const DUMMY_HASH: PasswordHash = { ...COSTS, salt: new Uint8Array(SALT_BYTES), hash: new Uint8Array(HASH_BYTES) };
 
-export class Passwords {
+export class PasswordHasher {
   readonly #waiting: (() => void)[] = [];
   #running = 0;
 
   /** Hashes a password for storage. Returns `unavailable` if the queue is full. */
-  async keep(password: string): Promise<KeptPassword | Rejection> {
+  async keep(password: string): Promise<PasswordHash | Rejection> {
     const salt = randomBytes(SALT_BYTES);
-    const hash = await this.#inTurn(() => work(password, { ...COSTS, salt }));
+    const hash = await this.#withSlot(() => runScrypt(password, { ...COSTS, salt }));
     return hash instanceof Uint8Array ? { ...COSTS, salt, hash } : hash;
   }
 
   /**
-   * Verifies a password against `kept`, which is undefined for an unknown user. Returns `unavailable` if the queue is
+   * Verifies a password against `stored`, which is undefined for an unknown user. Returns `unavailable` if the queue is
    * full.
    */
-  async isRight(password: string, kept: KeptPassword | undefined): Promise<boolean | Rejection> {
-    const compared = kept ?? NOBODYS;
-    const hash = await this.#inTurn(() => work(password, compared));
+  async verifyPassword(password: string, stored: PasswordHash | undefined): Promise<boolean | Rejection> {
+    const compared = stored ?? DUMMY_HASH;
+    const hash = await this.#withSlot(() => runScrypt(password, compared));
     if (!(hash instanceof Uint8Array)) return hash;
-    return kept !== undefined && hash.length === kept.hash.length && timingSafeEqual(hash, kept.hash);
+    return stored !== undefined && hash.length === stored.hash.length && timingSafeEqual(hash, stored.hash);
   }
 
-  async #inTurn<T>(run: () => Promise<T>): Promise<T | Rejection> {
-    if (this.#running >= AT_ONCE) {
-      if (this.#waiting.length >= WAITING)
+  async #withSlot<T>(run: () => Promise<T>): Promise<T | Rejection> {
+    if (this.#running >= MAX_CONCURRENT) {
+      if (this.#waiting.length >= MAX_QUEUED)
         return reject('unavailable', 'Too many are logging in: try again in a moment');
       // A finishing hash passes its slot directly to the first waiter.
       await new Promise<void>((resolve) => this.#waiting.push(resolve));
@@ -64,8 +64,8 @@ export class Passwords {
 }
 
 /** Runs scrypt on the NFC form, so that equivalent Unicode input gives the same hash. */
-function work(password: string, kept: Omit<KeptPassword, 'hash'>): Promise<Uint8Array> {
-  const { cost: N, block_size: r, parallelism: p, salt } = kept;
+function runScrypt(password: string, stored: Omit<PasswordHash, 'hash'>): Promise<Uint8Array> {
+  const { cost: N, block_size: r, parallelism: p, salt } = stored;
   return new Promise((resolve, fail) => {
     const options = { N, r, p, maxmem: MAX_MEMORY_BYTES };
     scrypt(password.normalize('NFC'), salt, HASH_BYTES, options, (error, hash) =>

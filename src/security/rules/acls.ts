@@ -5,12 +5,12 @@
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { findNearest } from '../../base/text/nearest.js';
 import { ENDPOINTS_WITH_RULES, isMesosAction, MESOS_ACTIONS, type MesosActionName } from './actions.js';
-import { type Column, namesOf, type Rule } from './matching.js';
+import { type AclEntity, toAclValues, type AclRule } from './matching.js';
 
 export interface Acls {
   /** Whether requests that match no rule are allowed. */
   readonly permissive: boolean;
-  readonly rules: ReadonlyMap<MesosActionName, readonly Rule[]>;
+  readonly rules: ReadonlyMap<MesosActionName, readonly AclRule[]>;
 }
 
 type JsonObject = Readonly<Record<string, unknown>>;
@@ -20,7 +20,7 @@ export function parseAcls(value: unknown): Acls | Rejection {
   if (!isObject(value)) return reject('invalid', 'must be a JSON object of actions and their rules');
   const { permissive = true, ...actions } = value;
   if (!['true', 'false'].includes(String(permissive))) return reject('invalid', '"permissive" must be true or false');
-  const rules = new Map<MesosActionName, readonly Rule[]>();
+  const rules = new Map<MesosActionName, readonly AclRule[]>();
   for (const [name, list] of Object.entries(actions)) {
     if (!isMesosAction(name))
       return reject('invalid', `"${name}" is no action${guess(name, Object.keys(MESOS_ACTIONS))}`);
@@ -32,8 +32,8 @@ export function parseAcls(value: unknown): Acls | Rejection {
   return { permissive: String(permissive) === 'true', rules };
 }
 
-function readRules(action: MesosActionName, list: unknown): readonly Rule[] | Rejection {
-  const rules: Rule[] = [];
+function readRules(action: MesosActionName, list: unknown): readonly AclRule[] | Rejection {
+  const rules: AclRule[] = [];
   for (const [i, item] of listOf(list).entries()) {
     const rule = readRule(action, item);
     if (isRejection(rule))
@@ -44,7 +44,7 @@ function readRules(action: MesosActionName, list: unknown): readonly Rule[] | Re
 }
 
 /** Parses one rule. The caller prefixes a 'malformed' rejection with the rule's position. */
-function readRule(action: MesosActionName, item: unknown): Rule | Rejection {
+function readRule(action: MesosActionName, item: unknown): AclRule | Rejection {
   const { object } = MESOS_ACTIONS[action];
   const known = ['principals', object];
   if (!isObject(item)) return reject('malformed', `must be an object with "principals" and "${object}"`);
@@ -60,7 +60,7 @@ function readRule(action: MesosActionName, item: unknown): Rule | Rejection {
 }
 
 /** Validates a rule's objects, with the error messages of Mesos. */
-function checkObjects(action: MesosActionName, objects: Column): Rejection | undefined {
+function checkObjects(action: MesosActionName, objects: AclEntity): Rejection | undefined {
   if (typeof objects === 'string') return undefined;
   const { rule, whole } = MESOS_ACTIONS[action];
   if (whole) return reject('invalid', `ACL.${rule} type must be either NONE or ANY`);
@@ -73,7 +73,7 @@ function checkObjects(action: MesosActionName, objects: Column): Rejection | und
  * Parses `{"values": [...]}`, `{"type": "ANY"}` or `{"type": "NONE"}`. With ANY or NONE, values are ignored, as in
  * Mesos.
  */
-function readColumn(entity: unknown, key: string, hierarchical: boolean): Column | Rejection {
+function readColumn(entity: unknown, key: string, hierarchical: boolean): AclEntity | Rejection {
   const shape = `"${key}" must be {"values": [...]}, {"type": "ANY"} or {"type": "NONE"}`;
   if (!isObject(entity) || Object.keys(entity).some((name) => name !== 'type' && name !== 'values'))
     return reject('malformed', shape);
@@ -82,7 +82,7 @@ function readColumn(entity: unknown, key: string, hierarchical: boolean): Column
   if (type === 'NONE') return 'none';
   const list = listOf(values);
   if (type !== 'SOME' || !list.every((one) => typeof one === 'string')) return reject('malformed', shape);
-  return namesOf(list, hierarchical);
+  return toAclValues(list, hierarchical);
 }
 
 /** Mesos accepts a single value in place of a list. */

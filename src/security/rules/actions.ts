@@ -90,9 +90,9 @@ export const MESOS_ACTIONS: Readonly<Record<MesosActionName, MesosAction>> = TAB
  * - `view_apps`, `change_apps`: use the services API. Each app or job is also checked against the Mesos actions that it
  *   needs.
  */
-export type OwnActionName = 'view_masters' | 'administer' | 'view_apps' | 'change_apps';
+export type MesoctlActionName = 'view_masters' | 'administer' | 'view_apps' | 'change_apps';
 
-export type Action = MesosActionName | OwnActionName;
+export type Action = MesosActionName | MesoctlActionName;
 
 export function isMesosAction(name: string): name is MesosActionName {
   return Object.hasOwn(MESOS_ACTIONS, name);
@@ -109,7 +109,7 @@ export const ENDPOINTS_WITH_RULES: ReadonlySet<string> = new Set([
 ]);
 
 /** A caller that may perform all of these on every object sees the whole cluster unfiltered. */
-export const SEEING_EVERYTHING = [
+export const FULL_VISIBILITY_ACTIONS = [
   'view_frameworks',
   'view_tasks',
   'view_executors',

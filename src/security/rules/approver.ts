@@ -38,7 +38,7 @@ export const ALLOWS_EVERYTHING: Approver = {
 };
 
 /** Returns whether the caller may see a framework. One of its roles is enough, because its tasks and executors are then judged one by one. */
-export function seesFramework(
+export function canViewFramework(
   approves: (action: Action, object: ActionObject) => boolean,
   framework: ActionObject,
 ): boolean {

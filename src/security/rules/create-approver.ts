@@ -2,12 +2,12 @@
  * Builds a daemon's approver from account levels, --acls and executor permissions. Both the level and --acls must allow
  * an action.
  */
-import { type Caller, type ExecutorClaims, isServices } from '../caller.js';
+import { type Caller, type ExecutorClaims, isServicesCaller } from '../caller.js';
 import type { Acls } from './acls.js';
 import { type Action, isMesosAction, type MesosActionName } from './actions.js';
 import { type ActionObject, ALLOWS_EVERYTHING, type Approver } from './approver.js';
 import { type Account, levelAllows, levelAllowsAll } from './levels.js';
-import { decide, decideForAll, type Rule } from './matching.js';
+import { evaluateAcl, evaluateAclForAllObjects, type AclRule } from './matching.js';
 import { isRootUser } from './root-user.js';
 
 export interface ApproverOptions {
@@ -23,7 +23,7 @@ export interface ApproverOptions {
  * Actions that an executor may perform on its nested containers, regardless of --acls. All others are denied, as in
  * Mesos.
  */
-const OF_EXECUTORS: ReadonlySet<Action> = new Set<Action>([
+const EXECUTOR_ACTIONS: ReadonlySet<Action> = new Set<Action>([
   'launch_nested_containers_as_user',
   'launch_nested_containers_under_parent_with_user',
   'launch_nested_container_sessions_as_user',
@@ -48,20 +48,20 @@ export function createApprover({ acls, forbidsRoot = false, hasAccounts }: Appro
       const { permissive, rules } = rulesFor(acls, caller, action);
       return rules.length === 0
         ? permissive
-        : decide(rules, { principal: caller.principal, object: object.value }, permissive);
+        : evaluateAcl(rules, { principal: caller.principal, object: object.value }, permissive);
     },
     approvesAll: (caller, action) => {
       if (isExecutor(caller) || (isAccount(caller) && !levelAllowsAll(caller, action))) return false;
       if (forbidsRoot && action === 'run_tasks') return false;
       if (!isMesosAction(action)) return isAccount(caller) || allowsOwn(action);
       const { permissive, rules } = rulesFor(acls, caller, action);
-      return decideForAll(rules, caller.principal, permissive);
+      return evaluateAclForAllObjects(rules, caller.principal, permissive);
     },
   };
 }
 
 interface ActionRules {
-  readonly rules: readonly Rule[];
+  readonly rules: readonly AclRule[];
   readonly permissive: boolean;
 }
 
@@ -74,7 +74,7 @@ const UNRESTRICTED: ActionRules = { rules: [], permissive: true };
 function rulesFor(acls: Acls | undefined, caller: Caller, action: MesosActionName): ActionRules {
   if (acls === undefined || caller.isRoot === true) return UNRESTRICTED;
   const rules = acls.rules.get(action) ?? [];
-  if (!isServices(caller)) return { rules, permissive: acls.permissive };
+  if (!isServicesCaller(caller)) return { rules, permissive: acls.permissive };
   return action === 'run_tasks' ? { rules, permissive: true } : UNRESTRICTED;
 }
 
@@ -88,5 +88,5 @@ function isExecutor(caller: Caller): caller is Caller & { readonly claims: Execu
 }
 
 function executorMay(claims: ExecutorClaims, action: Action, { rootContainer }: ActionObject): boolean {
-  return OF_EXECUTORS.has(action) && rootContainer === claims.containerId;
+  return EXECUTOR_ACTIONS.has(action) && rootContainer === claims.containerId;
 }

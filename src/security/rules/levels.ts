@@ -2,16 +2,16 @@
  * Authorization by account level, within the roles and users that the account is restricted to. Pure; docs/security.md
  * has the table. A restricted account is denied if the object's role or user is unknown.
  */
-import type { Caller, Level } from '../caller.js';
+import type { Caller, AccessLevel } from '../caller.js';
 import { type Action, isMesosAction, MESOS_ACTIONS } from './actions.js';
 import type { ActionObject } from './approver.js';
-import { isRoleOf } from './matching.js';
+import { matchesRolePattern } from './matching.js';
 
 /** A caller that has an account. */
-export type Account = Caller & { readonly level: Level };
+export type Account = Caller & { readonly level: AccessLevel };
 
 /** Actions of the `framework` level, within the account's restrictions. */
-const OF_FRAMEWORKS: ReadonlySet<Action> = new Set<Action>([
+const FRAMEWORK_ACTIONS: ReadonlySet<Action> = new Set<Action>([
   'register_frameworks',
   'run_tasks',
   'reserve_resources',
@@ -30,7 +30,7 @@ const OF_FRAMEWORKS: ReadonlySet<Action> = new Set<Action>([
 ]);
 
 /** Actions that the `framework` level may perform only on its own frameworks, tasks and containers. */
-const ON_THEIR_OWN: ReadonlySet<Action> = new Set<Action>([
+const OWNER_ACTIONS: ReadonlySet<Action> = new Set<Action>([
   'view_frameworks',
   'view_tasks',
   'view_executors',
@@ -77,7 +77,7 @@ export function levelAllows(account: Account, action: Action, object: ActionObje
 
 /** Whether `levelAllows` is true for every object. */
 export function levelAllowsAll(account: Account, action: Action): boolean {
-  if (account.level === 'framework' && ON_THEIR_OWN.has(action)) return false;
+  if (account.level === 'framework' && OWNER_ACTIONS.has(action)) return false;
   if (account.runAs !== undefined && RUNS_AS.has(action)) return false;
   return (account.roles === undefined || !belongsToRoles(action)) && levelAllows(account, action);
 }
@@ -91,7 +91,7 @@ function isOfLevel({ level, principal }: Account, action: Action, { owner, value
     case 'view':
       return onlyReads(action, value);
     case 'framework':
-      return OF_FRAMEWORKS.has(action) || (ON_THEIR_OWN.has(action) && owner !== undefined && owner === principal);
+      return FRAMEWORK_ACTIONS.has(action) || (OWNER_ACTIONS.has(action) && owner !== undefined && owner === principal);
   }
 }
 
@@ -111,10 +111,10 @@ function isWithinRoles({ roles, principal }: Account, action: Action, object: Ac
   if (!belongsToRoles(action)) return onlyReads(action, object.value);
   if (DIVIDES_CLUSTER.has(action)) return false;
   // The owner's roles were checked when it registered the framework.
-  if (ON_THEIR_OWN.has(action) && object.owner !== undefined && object.owner === principal) return true;
+  if (OWNER_ACTIONS.has(action) && object.owner !== undefined && object.owner === principal) return true;
   const ofRule = MESOS_ACTIONS[action].object === 'roles' && object.value !== undefined ? [object.value] : undefined;
-  const asked = object.roles ?? ofRule ?? [];
-  return asked.length > 0 && asked.every((role) => roles.some((bound) => isRoleOf(bound, role)));
+  const requested = object.roles ?? ofRule ?? [];
+  return requested.length > 0 && requested.every((role) => roles.some((bound) => matchesRolePattern(bound, role)));
 }
 
 function belongsToRoles(action: Action): boolean {

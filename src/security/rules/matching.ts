@@ -4,44 +4,44 @@
  */
 
 /** The principals or objects of a rule. `none` matches everything and denies it. */
-export type Column = 'any' | 'none' | Names;
+export type AclEntity = 'any' | 'none' | AclValues;
 
-export interface Names {
+export interface AclValues {
   readonly names: ReadonlySet<string>;
   /** `eng/%`: all roles below `eng`, but not `eng`. */
   readonly patterns: readonly string[];
 }
 
-export interface Rule {
-  readonly principals: Column;
-  readonly objects: Column;
+export interface AclRule {
+  readonly principals: AclEntity;
+  readonly objects: AclEntity;
 }
 
 /** Builds a matcher for `values`. Patterns are recognized only if `areRoles`. */
-export function namesOf(values: readonly string[], areRoles: boolean): Names {
+export function toAclValues(values: readonly string[], areRoles: boolean): AclValues {
   const isPattern = (value: string) => areRoles && value.endsWith('/%');
   return { names: new Set(values.filter((value) => !isPattern(value))), patterns: values.filter(isPattern) };
 }
 
 /** Whether `role` matches `written`, which is a role or a pattern such as `eng/%`. */
-export function isRoleOf(written: string, role: string): boolean {
+export function matchesRolePattern(written: string, role: string): boolean {
   return written === role || (written.endsWith('/%') && role.startsWith(written.slice(0, -1)));
 }
 
 /** Applies the first matching rule, or returns `otherwise`. An undefined principal or object means unknown. */
-export function decide(
-  rules: readonly Rule[],
-  asked: { readonly principal: string | undefined; readonly object: string | undefined },
+export function evaluateAcl(
+  rules: readonly AclRule[],
+  request: { readonly principal: string | undefined; readonly object: string | undefined },
   otherwise: boolean,
 ): boolean {
   const rule = rules.find(
-    ({ principals, objects }) => matches(principals, asked.principal) && matches(objects, asked.object),
+    ({ principals, objects }) => matches(principals, request.principal) && matches(objects, request.object),
   );
   return rule === undefined ? otherwise : rule.principals !== 'none' && rule.objects !== 'none';
 }
 
-/** Whether `decide` is true for every object. */
-export function decideForAll(rules: readonly Rule[], principal: string | undefined, otherwise: boolean): boolean {
+/** Whether `evaluateAcl` is true for every object. */
+export function evaluateAclForAllObjects(rules: readonly AclRule[], principal: string | undefined, otherwise: boolean): boolean {
   for (const { principals, objects } of rules) {
     if (!matches(principals, principal) || isEmpty(objects)) continue;
     if (principals === 'none' || objects === 'none') return false;
@@ -50,11 +50,11 @@ export function decideForAll(rules: readonly Rule[], principal: string | undefin
   return otherwise;
 }
 
-function matches(column: Column, value: string | undefined): boolean {
+function matches(column: AclEntity, value: string | undefined): boolean {
   if (typeof column === 'string') return true;
-  return value !== undefined && (column.names.has(value) || column.patterns.some((one) => isRoleOf(one, value)));
+  return value !== undefined && (column.names.has(value) || column.patterns.some((one) => matchesRolePattern(one, value)));
 }
 
-function isEmpty(column: Column): boolean {
+function isEmpty(column: AclEntity): boolean {
   return typeof column !== 'string' && column.names.size === 0 && column.patterns.length === 0;
 }

@@ -9,7 +9,7 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { decodeProtectedHeader, errors, jwtVerify, SignJWT } from 'jose';
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
-import { type Caller, LEVELS, type Level } from '../caller.js';
+import { type Caller, ACCESS_LEVELS, type AccessLevel } from '../caller.js';
 import { verifyNode } from '../certificates/verify-node.js';
 import type { NodeIdentity } from '../identity.js';
 
@@ -17,7 +17,7 @@ export const TICKET_LIFE_MS = 5 * 60_000;
 /** Maximum length of an encoded ticket. */
 export const MAX_TICKET_BYTES = 4096;
 /** The JWT audience of tickets that are valid at the masters. */
-export const MASTERS = 'masters';
+export const MASTERS_AUDIENCE = 'masters';
 
 const ALGORITHM = 'ES256';
 
@@ -26,8 +26,8 @@ export interface Ticket {
   readonly expiresAtMs: number;
 }
 
-export interface TicketReader {
-  /** The required JWT audience: an AgentID or `MASTERS`. */
+export interface TicketVerifyOptions {
+  /** The required JWT audience: an AgentID or `MASTERS_AUDIENCE`. */
   readonly audience: string;
   readonly nowMs: number;
   /** The cluster's trusted CA certificates, in PEM. */
@@ -68,19 +68,19 @@ export async function issueTicket(
 }
 
 /** Verifies a ticket and returns its caller, or an `unauthenticated` rejection with the reason. */
-export async function readTicket(text: string, reader: TicketReader): Promise<Caller | Rejection> {
+export async function verifyTicket(text: string, reader: TicketVerifyOptions): Promise<Caller | Rejection> {
   if (text.length > MAX_TICKET_BYTES) return refuse('it is too long');
-  let stranger: Rejection | undefined;
+  let signerRejection: Rejection | undefined;
   try {
     const { payload } = await jwtVerify(
       text,
       ({ x5c }) => {
         const { certificate, publicKey } = signerOf(x5c?.[0] ?? '');
         const node = verifyNode(certificate, reader);
-        if (isRejection(node)) stranger = refuse(node.message);
-        else if (node.role !== 'master') stranger = refuse('no master has signed it');
-        else if (reader.revoked?.has(node.id) === true) stranger = refuse(`the master ${node.id} is revoked`);
-        if (stranger !== undefined) throw new errors.JWTInvalid(stranger.message);
+        if (isRejection(node)) signerRejection = refuse(node.message);
+        else if (node.role !== 'master') signerRejection = refuse('no master has signed it');
+        else if (reader.revoked?.has(node.id) === true) signerRejection = refuse(`the master ${node.id} is revoked`);
+        if (signerRejection !== undefined) throw new errors.JWTInvalid(signerRejection.message);
         return publicKey;
       },
       {
@@ -92,7 +92,7 @@ export async function readTicket(text: string, reader: TicketReader): Promise<Ca
     );
     return callerOf(payload);
   } catch (error) {
-    return stranger ?? refuse(explain(error, reader.nowMs));
+    return signerRejection ?? refuse(explain(error, reader.nowMs));
   }
 }
 
@@ -111,8 +111,8 @@ function callerOf(claims: Readonly<Record<string, unknown>>): Caller {
   };
 }
 
-function known(level: unknown): Level {
-  const found = LEVELS.find((each) => each === level);
+function known(level: unknown): AccessLevel {
+  const found = ACCESS_LEVELS.find((each) => each === level);
   if (found === undefined) throw new errors.JWTInvalid('its level is of a later version');
   return found;
 }

@@ -12,10 +12,10 @@ const LINE_ENDS = ['', '\n', '\r\n'];
 
 const ANSWER = /^(.+) ([\da-f]{32})$/is;
 
-export interface CramAnswer {
+export interface CramResponse {
   readonly principal: string;
   /** Whether the response was computed with one of these keys. */
-  isOf(keys: readonly Uint8Array[]): boolean;
+  matchesAnyKey(keys: readonly Uint8Array[]): boolean;
 }
 
 /** Returns the HMAC keys that verify responses made with `secret`. */
@@ -30,10 +30,10 @@ export function createChallenge(): Uint8Array {
 }
 
 /** Parses a client's response to `challenge`. Returns undefined if it is malformed. */
-export function readCramAnswer(challenge: Uint8Array, answer: Uint8Array): CramAnswer | undefined {
+export function parseCramResponse(challenge: Uint8Array, answer: Uint8Array): CramResponse | undefined {
   const [, principal, hex] = ANSWER.exec(Buffer.from(answer).toString()) ?? [];
   if (principal === undefined || hex === undefined) return undefined;
-  const shown = Buffer.from(hex, 'hex');
-  const isRight = (key: Uint8Array) => timingSafeEqual(shown, createHmac('md5', key).update(challenge).digest());
-  return { principal, isOf: (keys) => keys.some(isRight) };
+  const presented = Buffer.from(hex, 'hex');
+  const isRight = (key: Uint8Array) => timingSafeEqual(presented, createHmac('md5', key).update(challenge).digest());
+  return { principal, matchesAnyKey: (keys) => keys.some(isRight) };
 }

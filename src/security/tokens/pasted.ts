@@ -6,7 +6,7 @@ const SECRET = /\b(mc[tj]_[a-z0-9]{10})\.[\w.-]+/g;
 const USER_OF_ZOOKEEPER = /\b(zk[: ]\/\/)\w(?:[^\n/"\\]|\\.)*@/g;
 
 /** Removes surrounding quotes and all white space, such as line breaks added by email. */
-export function pastedToken(text: string): string {
+export function normalizePastedToken(text: string): string {
   return unquoted(text.replace(/\s+/g, ''));
 }
 

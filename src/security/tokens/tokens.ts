@@ -14,12 +14,12 @@ const DRIVER_SECRET_BYTES = 48;
 const ACCESS = /^mct_([a-z0-9]{10})\.([A-Za-z0-9_-]{43}|[A-Za-z0-9_-]{64})$/;
 const JOIN = /^mcj_([a-z0-9]{10})\.([A-Za-z0-9_-]{43})\.([A-Za-z0-9_-]{43})$/;
 
-export interface ShownToken {
+export interface ParsedToken {
   readonly id: string;
   readonly secret: string;
 }
 
-export interface ShownJoinToken extends ShownToken {
+export interface ParsedJoinToken extends ParsedToken {
   /** Pin of the CA that must have signed the master's certificate. */
   readonly pin: string;
 }
@@ -39,22 +39,22 @@ export function createSecret({ isForDriver = false } = {}): NewSecret {
   return { secret, digest: digestOf(secret) };
 }
 
-export function accessToken({ id, secret }: ShownToken): string {
+export function accessToken({ id, secret }: ParsedToken): string {
   return `mct_${id}.${secret}`;
 }
 
-export function joinToken({ id, secret, pin }: ShownJoinToken): string {
+export function joinToken({ id, secret, pin }: ParsedJoinToken): string {
   return `mcj_${id}.${secret}.${pin}`;
 }
 
 /** Parses an access token. Returns undefined if it is malformed. */
-export function readAccessToken(text: string): ShownToken | undefined {
+export function readAccessToken(text: string): ParsedToken | undefined {
   const [, id, secret] = ACCESS.exec(text) ?? [];
   return id === undefined || secret === undefined ? undefined : { id, secret };
 }
 
 /** Parses a join token. Returns undefined if it is malformed. */
-export function readJoinToken(text: string): ShownJoinToken | undefined {
+export function readJoinToken(text: string): ParsedJoinToken | undefined {
   const [, id, secret, pin] = JOIN.exec(text) ?? [];
   return id === undefined || secret === undefined || pin === undefined ? undefined : { id, secret, pin };
 }
@@ -69,9 +69,9 @@ export function digestKeyOf(secret: string): string {
 }
 
 /** Compares a secret with a digest in constant time, even if `digest` is undefined. */
-export function isSecretOf(secret: string, digest: Uint8Array | undefined): boolean {
-  const shown = digestOf(secret);
-  const isRight = timingSafeEqual(shown, digest?.length === shown.length ? digest : NOTHING);
+export function secretMatchesDigest(secret: string, digest: Uint8Array | undefined): boolean {
+  const presented = digestOf(secret);
+  const isRight = timingSafeEqual(presented, digest?.length === presented.length ? digest : NOTHING);
   return isRight && digest !== undefined;
 }
 

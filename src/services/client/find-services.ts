@@ -7,10 +7,10 @@ import { type Address, parseAddresses } from '../../net/address.js';
 import { SERVICES_NAMESPACE } from '../../wire/validation/store-call.js';
 
 const LEASE = { namespace: SERVICES_NAMESPACE, name: 'scheduler' };
-const LOOK_AGAIN_MS = 200;
+const POLL_INTERVAL_MS = 200;
 
 /** Returns the scheduler's address, or undefined if no scheduler is running. */
-export async function lookForServices(
+export async function lookUpSchedulerAddress(
   client: Pick<OperatorClient, 'callExtension'>,
   signal: AbortSignal,
 ): Promise<Address | undefined> {
@@ -19,17 +19,17 @@ export async function lookForServices(
   return addresses === undefined || isRejection(addresses) ? undefined : addresses[0];
 }
 
-/** Returns the scheduler's address, waiting up to `patienceMs` for one to start. Throws NO_LEADER if there is none. */
+/** Returns the scheduler's address, waiting up to `waitMs` for one to start. Throws NO_LEADER if there is none. */
 export async function findServices(
   client: Pick<OperatorClient, 'callExtension'>,
   signal: AbortSignal,
-  patienceMs = 0,
+  waitMs = 0,
 ): Promise<Address> {
-  for (let leftMs = patienceMs; ; leftMs -= LOOK_AGAIN_MS) {
-    const address = await lookForServices(client, signal);
+  for (let leftMs = waitMs; ; leftMs -= POLL_INTERVAL_MS) {
+    const address = await lookUpSchedulerAddress(client, signal);
     if (address !== undefined) return address;
     if (leftMs <= 0) break;
-    await pause(LOOK_AGAIN_MS, signal);
+    await pause(POLL_INTERVAL_MS, signal);
   }
   const cause = 'the masters run without --services, or the scheduler has not started (see its log on the masters)';
   throw new MesoError('NO_LEADER', `nothing runs apps in this cluster: ${cause}`, {

@@ -8,7 +8,7 @@ import { MesoError } from '../../base/error.js';
 import { systemClock } from '../../base/system/clock.js';
 import { pause } from '../../client/back-off.js';
 
-export interface Attempts<T> {
+export interface RetryableRequest<T> {
   send(): Promise<T>;
   /** Set for a change. Resolves to whether the current scheduler honours idempotency keys. */
   honoursKeys?: (() => Promise<boolean>) | undefined;
@@ -22,7 +22,7 @@ export interface Attempts<T> {
 
 const RETRY_PAUSE_MS = 250;
 
-export async function withRetries<T>(attempts: Attempts<T>): Promise<T> {
+export async function withRetries<T>(attempts: RetryableRequest<T>): Promise<T> {
   const { honoursKeys, isFinal, send, signal, unknownMs, unreachableMs } = attempts;
   const startedMs = systemClock.now().monotonicMs;
   let unknown: MesoError | undefined;

@@ -1,7 +1,7 @@
 /** Sends HTTP requests to whichever process schedules now. It follows a takeover, and repeats a change under one idempotency key. */
 import { MesoError } from '../../base/error.js';
 import { randomUuid } from '../../base/system/random.js';
-import { type Access, accessTo } from '../../client/access.js';
+import { type Access, accessForRole } from '../../client/access.js';
 import { pause } from '../../client/back-off.js';
 import {
   ConnectionFailure,
@@ -11,10 +11,10 @@ import {
   sendRequest,
 } from '../../client/http-request.js';
 import { type Address, formatAddress } from '../../net/address.js';
-import { MESSAGE_HEADER, writeMessage } from '../http/change-message.js';
+import { MESSAGE_HEADER, encodeChangeMessage } from '../http/change-message.js';
 import { IDEMPOTENCY_KEY, IDEMPOTENCY_STATUS } from '../http/idempotency-headers.js';
-import { type Attempts, isTimeout, withRetries } from './retries.js';
-import { errorOfServices, isOutcomeUnknown } from './services-error.js';
+import { type RetryableRequest, isTimeout, withRetries } from './retries.js';
+import { readServicesError, isOutcomeUnknown } from './services-error.js';
 
 export interface SchedulerConnectionOptions {
   readonly address: Address;
@@ -37,12 +37,12 @@ export type SchedulerRequest = Pick<HttpRequest, 'path' | 'method'> & {
 };
 
 const CONNECT_MS = 3_000;
-const ANSWER_MS = 30_000;
+const RESPONSE_TIMEOUT_MS = 30_000;
 const MAX_BYTES = 256 * 2 ** 20;
 /** An election and a takeover together take about 10 s. This is below the default `--timeout` of commands. */
 const TAKEOVER_MS = 25_000;
 /** While an answer is late, the masters are asked this often whether another process has taken over. */
-const LOOK_AGAIN_MS = 2_000;
+const TAKEOVER_POLL_MS = 2_000;
 /**
  * The event stream sends a keep-alive every 5 to 6 s. After `LATE_STREAM_MS` of silence the client checks for a
  * takeover, and after `DEAD_STREAM_MS` it closes the stream.
@@ -74,7 +74,7 @@ export class SchedulerConnection {
   ask(request: SchedulerRequest, signal: AbortSignal): Promise<unknown> {
     const keyed = { ...request, headers: { ...request.headers, [IDEMPOTENCY_KEY]: randomUuid() } };
     const honoursKeys = isChange(request) ? () => this.#probe(signal) : undefined;
-    return this.#withRetries({ send: () => this.#askOnce(keyed, signal), honoursKeys, signal });
+    return this.#withRetries({ send: () => this.#requestOnce(keyed, signal), honoursKeys, signal });
   }
 
   /** Resolves with the open stream of events. */
@@ -88,7 +88,7 @@ export class SchedulerConnection {
     let silentMs = 0;
     let isAsking = false;
     const check = async () => {
-      silentMs += LOOK_AGAIN_MS;
+      silentMs += TAKEOVER_POLL_MS;
       if (silentMs <= DEAD_STREAM_MS) {
         if (silentMs <= LATE_STREAM_MS || isAsking) return;
         isAsking = true;
@@ -96,10 +96,10 @@ export class SchedulerConnection {
         isAsking = false;
         if (!isReplaced) return;
       }
-      this.#lose();
+      this.#markLost();
       body.destroy();
     };
-    const timer = setInterval(() => void check(), LOOK_AGAIN_MS).unref();
+    const timer = setInterval(() => void check(), TAKEOVER_POLL_MS).unref();
     body.once('close', () => {
       clearInterval(timer);
       closed.abort();
@@ -109,7 +109,7 @@ export class SchedulerConnection {
     };
   }
 
-  #withRetries<T>(attempts: Pick<Attempts<T>, 'honoursKeys' | 'send' | 'signal'>): Promise<T> {
+  #withRetries<T>(attempts: Pick<RetryableRequest<T>, 'honoursKeys' | 'send' | 'signal'>): Promise<T> {
     return withRetries({
       ...attempts,
       isFinal: (error) => this.#finalErrors.has(error),
@@ -128,8 +128,8 @@ export class SchedulerConnection {
       response = await this.#send(request, signal, target);
     }
     if (response.status === 200) return response;
-    if (response.status >= 500) this.#lose();
-    throw await errorOfServices(response, 'the stream of events');
+    if (response.status >= 500) this.#markLost();
+    throw await readServicesError(response, 'the stream of events');
   }
 
   /** Makes one attempt, and resolves with the head of the answer whatever its status. */
@@ -156,11 +156,11 @@ export class SchedulerConnection {
     }
   }
 
-  async #askOnce(request: SchedulerRequest, signal: AbortSignal): Promise<unknown> {
+  async #requestOnce(request: SchedulerRequest, signal: AbortSignal): Promise<unknown> {
     const response = await this.#send(request, signal);
-    this.#note(response);
-    if (response.status >= 300) throw await this.#refusalOf(response, request);
-    const body = await readBody(response, { maxBytes: MAX_BYTES, timeoutMs: ANSWER_MS }).catch((error: unknown) => {
+    this.#recordResponse(response);
+    if (response.status >= 300) throw await this.#responseErrorOf(response, request);
+    const body = await readBody(response, { maxBytes: MAX_BYTES, timeoutMs: RESPONSE_TIMEOUT_MS }).catch((error: unknown) => {
       throw this.#errorOf(error, request);
     });
     // A reply that was too large to store is replayed without its body.
@@ -181,24 +181,24 @@ export class SchedulerConnection {
     if (this.#honoursKeys !== undefined) return this.#honoursKeys;
     const request = { path: '/v2/leader', headers: { [IDEMPOTENCY_KEY]: randomUuid() } };
     const response = await this.#send(request, signal);
-    this.#note(response);
-    if (response.status >= 500) throw await this.#refusalOf(response, request);
+    this.#recordResponse(response);
+    if (response.status >= 500) throw await this.#responseErrorOf(response, request);
     response.body.resume();
     return STATUS_HEADER in response.headers;
   }
 
-  #note({ headers, status }: HttpResponse): void {
-    if (status >= 500) this.#lose();
+  #recordResponse({ headers, status }: HttpResponse): void {
+    if (status >= 500) this.#markLost();
     else this.#honoursKeys = STATUS_HEADER in headers;
   }
 
-  #lose(): void {
+  #markLost(): void {
     this.#isLost = true;
     this.#honoursKeys = undefined;
   }
 
-  async #refusalOf(response: HttpResponse, request: SchedulerRequest): Promise<MesoError> {
-    const error = await errorOfServices(response, `${request.method ?? ''} ${request.path}`.trim());
+  async #responseErrorOf(response: HttpResponse, request: SchedulerRequest): Promise<MesoError> {
+    const error = await readServicesError(response, `${request.method ?? ''} ${request.path}`.trim());
     if (isChange(request) && isOutcomeUnknown(error))
       return outcomeUnknown(
         `${this.address} could not confirm the change: it may or may not have happened`,
@@ -215,7 +215,7 @@ export class SchedulerConnection {
 
   #errorOf(error: unknown, request: SchedulerRequest): unknown {
     if (!(error instanceof ConnectionFailure)) return error;
-    this.#lose();
+    this.#markLost();
     const { maybeSeen, reason } = error;
     const address = formatAddress(error.address);
     return isChange(request) && maybeSeen
@@ -243,7 +243,7 @@ export class SchedulerConnection {
   async #abandonOnTakeover(address: Address, abandon: AbortController): Promise<void> {
     const { signal } = abandon;
     if (this.#options.lookAgain === undefined) return;
-    for (await pause(LOOK_AGAIN_MS, signal); !signal.aborted; await pause(LOOK_AGAIN_MS, signal))
+    for (await pause(TAKEOVER_POLL_MS, signal); !signal.aborted; await pause(TAKEOVER_POLL_MS, signal))
       if (await this.#isReplaced(address, signal)) abandon.abort(new MesoError('TIMEOUT', TAKEN_OVER));
   }
 
@@ -262,15 +262,15 @@ export class SchedulerConnection {
         Accept: 'application/json',
         'Mesoctl-Pods': 'as-apps',
         ...(json === undefined ? {} : { 'Content-Type': 'application/json' }),
-        ...(isChange(request) && message !== undefined ? { [MESSAGE_HEADER]: writeMessage(message) } : {}),
+        ...(isChange(request) && message !== undefined ? { [MESSAGE_HEADER]: encodeChangeMessage(message) } : {}),
         ...headers,
       },
       // Pass a Buffer: with a string body, Node would apply the body's encoding to the headers too.
       body: json === undefined ? undefined : Buffer.from(JSON.stringify(json)),
       connectTimeoutMs: CONNECT_MS,
-      responseTimeoutMs: ANSWER_MS,
+      responseTimeoutMs: RESPONSE_TIMEOUT_MS,
       isChange: isChange(request),
-      access: accessTo('master', access),
+      access: accessForRole('master', access),
     };
   }
 }
@@ -282,8 +282,8 @@ function isChange({ json, method }: SchedulerRequest): boolean {
 function addressOf(location: string | undefined): Address | undefined {
   if (location === undefined || !URL.canParse(location)) return undefined;
   const { hostname, port, protocol } = new URL(location);
-  const usual = protocol === 'https:' ? 443 : 80;
-  return { host: hostname.replace(/^\[|\]$/g, ''), port: port === '' ? usual : Number(port) };
+  const defaultPort = protocol === 'https:' ? 443 : 80;
+  return { host: hostname.replace(/^\[|\]$/g, ''), port: port === '' ? defaultPort : Number(port) };
 }
 
 function outcomeUnknown(message: string, { path }: SchedulerRequest, cause?: unknown): MesoError {

@@ -3,19 +3,19 @@
  * responses become errors with a suggested fix.
  */
 import { MesoError } from '../../base/error.js';
-import type { AppHistory, AppReport, FirstApps, JobReport, ProblemsReport } from '../http/reports.js';
+import type { AppHistory, AppReport, AppListPage, JobReport, ProblemsReport } from '../http/reports.js';
 import type { Run } from '../jobs/protocol.js';
 import type { AccountDefaults } from '../spec/account-defaults.js';
-import type { GroupNote } from '../spec/read-group.js';
+import type { GroupSettings } from '../spec/read-group.js';
 import { SchedulerConnection, type SchedulerConnectionOptions, type SchedulerRequest } from './scheduler-connection.js';
 
-export interface Deployed {
+export interface DeploymentRef {
   readonly deploymentId: string;
   readonly version: string;
 }
 
 /** An event from the scheduler's event stream. `type` is a Marathon or mesoctl event name. */
-export interface ServicesEvent {
+export interface ServicesStreamEvent {
   readonly type: string;
   readonly body: Readonly<Record<string, unknown>>;
 }
@@ -49,37 +49,37 @@ export class ServicesClient {
   }
 
   async apps(signal: AbortSignal): Promise<readonly AppReport[]> {
-    const { apps } = (await this.#ask({ path: '/mesoctl/v1/apps' }, signal)) as { readonly apps: readonly AppReport[] };
+    const { apps } = (await this.#request({ path: '/mesoctl/v1/apps' }, signal)) as { readonly apps: readonly AppReport[] };
     return apps;
   }
 
   /** Returns the first `first` apps that match the filter `text`, such as one screenful. */
-  async firstApps(first: number, text: string, signal: AbortSignal): Promise<FirstApps> {
+  async firstApps(first: number, text: string, signal: AbortSignal): Promise<AppListPage> {
     const query = new URLSearchParams({ first: String(first), text });
-    return (await this.#ask({ path: `/mesoctl/v1/apps?${query}` }, signal)) as FirstApps;
+    return (await this.#request({ path: `/mesoctl/v1/apps?${query}` }, signal)) as AppListPage;
   }
 
   /** Returns undefined if the app does not exist. */
   async app(id: string, signal: AbortSignal): Promise<AppReport | undefined> {
-    return (await this.#askForOne(`/mesoctl/v1/apps${pathOf(id)}`, signal)) as AppReport | undefined;
+    return (await this.#requestOptional(`/mesoctl/v1/apps${pathOf(id)}`, signal)) as AppReport | undefined;
   }
 
   /** Undefined if the scheduler belongs to a release without this route. */
   async problems(signal: AbortSignal): Promise<ProblemsReport | undefined> {
-    return (await this.#askForOne('/mesoctl/v1/problems', signal)) as ProblemsReport | undefined;
+    return (await this.#requestOptional('/mesoctl/v1/problems', signal)) as ProblemsReport | undefined;
   }
 
   /** Empty if the scheduler belongs to a release without this route, which has no such defaults. */
   async accountDefaults(signal: AbortSignal): Promise<AccountDefaults> {
-    return ((await this.#askForOne('/mesoctl/v1/defaults', signal)) as AccountDefaults | undefined) ?? {};
+    return ((await this.#requestOptional('/mesoctl/v1/defaults', signal)) as AccountDefaults | undefined) ?? {};
   }
 
   async history(id: string, signal: AbortSignal): Promise<AppHistory> {
-    return (await this.#ask({ path: `/mesoctl/v1/histories${pathOf(id)}` }, signal)) as AppHistory;
+    return (await this.#request({ path: `/mesoctl/v1/histories${pathOf(id)}` }, signal)) as AppHistory;
   }
 
   /** Creates or replaces all `apps` atomically, in one deployment. */
-  putApps(apps: readonly object[], force: boolean, signal: AbortSignal): Promise<Deployed> {
+  putApps(apps: readonly object[], force: boolean, signal: AbortSignal): Promise<DeploymentRef> {
     return this.#change({ path: `/v2/apps?partialUpdate=false&force=${force}`, method: 'PUT', json: apps }, signal);
   }
 
@@ -103,18 +103,18 @@ export class ServicesClient {
   }
 
   /** Returns the settings of all groups, including groups that have only defaults. */
-  async groups(signal: AbortSignal): Promise<readonly GroupNote[]> {
-    return notesIn((await this.#ask({ path: '/v2/groups' }, signal)) as GroupJson);
+  async groups(signal: AbortSignal): Promise<readonly GroupSettings[]> {
+    return flattenGroups((await this.#request({ path: '/v2/groups' }, signal)) as GroupJson);
   }
 
   /** Updates a group. Anything that `note` omits, including the group's apps, is unchanged. */
-  putGroup(id: string, note: object, force: boolean, signal: AbortSignal): Promise<Deployed> {
+  putGroup(id: string, note: object, force: boolean, signal: AbortSignal): Promise<DeploymentRef> {
     return this.#change({ path: `/v2/groups${pathOf(id)}?force=${force}`, method: 'PUT', json: note }, signal);
   }
 
   /** Creates an app and returns the deployment id. Rejects with REFUSED if the app id is in use. */
   async createApp(app: object, signal: AbortSignal): Promise<string> {
-    const { deployments = [] } = (await this.#ask({ path: '/v2/apps', json: app }, signal)) as {
+    const { deployments = [] } = (await this.#request({ path: '/v2/apps', json: app }, signal)) as {
       readonly deployments?: readonly { readonly id: string }[];
     };
     return deployments[0]?.id ?? '';
@@ -126,95 +126,95 @@ export class ServicesClient {
     change: object,
     { force, keepInstances, version }: ChangeAppOptions,
     signal: AbortSignal,
-  ): Promise<Deployed> {
+  ): Promise<DeploymentRef> {
     const headers = version === undefined ? {} : { 'If-Match': `"${version}"` };
     const path = `/v2/apps${pathOf(id)}?force=${force}${keepInstances === true ? '&keepInstances=true' : ''}`;
     return this.#change({ path, method: 'PUT', json: change, headers }, signal);
   }
 
-  restartApp(id: string, force: boolean, signal: AbortSignal): Promise<Deployed> {
+  restartApp(id: string, force: boolean, signal: AbortSignal): Promise<DeploymentRef> {
     return this.#change({ path: `/v2/apps${pathOf(id)}/restart?force=${force}`, json: {} }, signal);
   }
 
   /**
    * Promotes, pauses, resumes or aborts a rollout. Rejects with REFUSED if the app has no rollout in a suitable state.
    */
-  steerRollout(id: string, action: RolloutStep, signal: AbortSignal): Promise<Partial<Deployed>> {
+  controlRollout(id: string, action: RolloutStep, signal: AbortSignal): Promise<Partial<DeploymentRef>> {
     return this.#change({ path: `/mesoctl/v1/rollouts${pathOf(id)}`, json: { action } }, signal);
   }
 
   /** Returns the scheduler's framework id, or undefined if it has not subscribed yet. */
   async frameworkId(signal: AbortSignal): Promise<string | undefined> {
-    const { frameworkId } = (await this.#ask({ path: '/v2/info' }, signal)) as { readonly frameworkId?: string };
+    const { frameworkId } = (await this.#request({ path: '/v2/info' }, signal)) as { readonly frameworkId?: string };
     return frameworkId;
   }
 
   /** Returns the Unix user for apps and jobs that specify none. */
   async defaultUser(signal: AbortSignal): Promise<string> {
-    const info = await this.#ask({ path: '/v2/info' }, signal);
+    const info = await this.#request({ path: '/v2/info' }, signal);
     return (info as { readonly marathon_config: { readonly mesos_user: string } }).marathon_config.mesos_user;
   }
 
   /** Deletes the app, cancelling any deployment that locks it. */
-  deleteApp(id: string, signal: AbortSignal): Promise<Deployed> {
+  deleteApp(id: string, signal: AbortSignal): Promise<DeploymentRef> {
     return this.#change({ path: `/v2/apps${pathOf(id)}?force=true`, method: 'DELETE' }, signal);
   }
 
   /** Kills the instance and deletes its persistent volumes. */
   async wipe(id: string, instanceId: string, signal: AbortSignal): Promise<void> {
     const path = `/v2/apps${pathOf(id)}/tasks/${encodeURIComponent(instanceId)}?wipe=true`;
-    await this.#ask({ path, method: 'DELETE' }, signal);
+    await this.#request({ path, method: 'DELETE' }, signal);
   }
 
   async jobs(signal: AbortSignal): Promise<readonly JobReport[]> {
-    const { jobs } = (await this.#ask({ path: '/mesoctl/v1/jobs' }, signal)) as { readonly jobs: readonly JobReport[] };
+    const { jobs } = (await this.#request({ path: '/mesoctl/v1/jobs' }, signal)) as { readonly jobs: readonly JobReport[] };
     return jobs;
   }
 
   /** Returns undefined if the job does not exist. */
   async job(id: string, signal: AbortSignal): Promise<JobReport | undefined> {
-    return (await this.#askForOne(pathOfJob(id), signal)) as JobReport | undefined;
+    return (await this.#requestOptional(pathOfJob(id), signal)) as JobReport | undefined;
   }
 
   /** Creates or replaces a job. */
   async putJob(id: string, job: object, signal: AbortSignal): Promise<JobReport> {
-    return (await this.#ask({ path: pathOfJob(id), method: 'PUT', json: job }, signal)) as JobReport;
+    return (await this.#request({ path: pathOfJob(id), method: 'PUT', json: job }, signal)) as JobReport;
   }
 
   /** Starts one run of the job immediately. */
   async runJob(id: string, how: object, signal: AbortSignal): Promise<Run> {
-    return (await this.#ask({ path: `${pathOfJob(id)}/runs`, json: how }, signal)) as Run;
+    return (await this.#request({ path: `${pathOfJob(id)}/runs`, json: how }, signal)) as Run;
   }
 
   /** Resolves once the run is stopping or has already finished. */
   async stopRun(id: string, runId: string, signal: AbortSignal): Promise<void> {
     const path = `/v1/jobs/${encodeURIComponent(id)}/runs/${encodeURIComponent(runId)}/actions/stop`;
-    await this.#ask({ path, json: {} }, signal);
+    await this.#request({ path, json: {} }, signal);
   }
 
   /** Starts a new run with the command and environment of `runId`. Rejects with REFUSED while that run is active. */
   async retryRun(id: string, runId: string, signal: AbortSignal, how: object = {}): Promise<Run> {
     const path = `${pathOfJob(id)}/runs/${encodeURIComponent(runId)}/retry`;
-    return (await this.#ask({ path, json: how }, signal)) as Run;
+    return (await this.#request({ path, json: how }, signal)) as Run;
   }
 
   /**
    * Suspends or resumes all schedules of a job; active runs continue. Rejects with REFUSED if the job has no schedule.
    */
   async switchJob(id: string, step: ScheduleStep, signal: AbortSignal): Promise<JobReport> {
-    return (await this.#ask({ path: `${pathOfJob(id)}/${step}`, json: {} }, signal)) as JobReport;
+    return (await this.#request({ path: `${pathOfJob(id)}/${step}`, json: {} }, signal)) as JobReport;
   }
 
   /** Deletes the job and stops its active runs. */
   async deleteJob(id: string, signal: AbortSignal): Promise<void> {
-    await this.#ask({ path: `/v1/jobs/${encodeURIComponent(id)}?stopCurrentJobRuns=true`, method: 'DELETE' }, signal);
+    await this.#request({ path: `/v1/jobs/${encodeURIComponent(id)}?stopCurrentJobRuns=true`, method: 'DELETE' }, signal);
   }
 
   /**
    * Yields events until `signal` aborts or the connection is lost. A lost connection is not an error: the caller
    * reloads its state and subscribes again.
    */
-  async *events(signal: AbortSignal, onOpen: () => void): AsyncGenerator<ServicesEvent, void> {
+  async *events(signal: AbortSignal, onOpen: () => void): AsyncGenerator<ServicesStreamEvent, void> {
     const response = await this.#connection.openEvents(signal);
     onOpen();
     const stop = () => response.body.destroy();
@@ -241,37 +241,37 @@ export class ServicesClient {
     }
   }
 
-  async #change(request: SchedulerRequest, signal: AbortSignal): Promise<Deployed> {
-    return (await this.#ask(request, signal)) as Deployed;
+  async #change(request: SchedulerRequest, signal: AbortSignal): Promise<DeploymentRef> {
+    return (await this.#request(request, signal)) as DeploymentRef;
   }
 
   /** Passes if the scheduler belongs to a release without the route. */
   async #check(path: string, json: object, signal: AbortSignal): Promise<void> {
-    await this.#askForOne(path, signal, { method: 'PUT', json });
+    await this.#requestOptional(path, signal, { method: 'PUT', json });
   }
 
   /** Sends a request, and returns undefined for a 404 response. */
-  async #askForOne(path: string, signal: AbortSignal, more: Partial<SchedulerRequest> = {}): Promise<unknown> {
+  async #requestOptional(path: string, signal: AbortSignal, more: Partial<SchedulerRequest> = {}): Promise<unknown> {
     try {
-      return await this.#ask({ ...more, path }, signal);
+      return await this.#request({ ...more, path }, signal);
     } catch (error) {
       if (error instanceof MesoError && error.code === 'NOT_FOUND') return undefined;
       throw error;
     }
   }
 
-  #ask(request: SchedulerRequest, signal: AbortSignal): Promise<unknown> {
+  #request(request: SchedulerRequest, signal: AbortSignal): Promise<unknown> {
     return this.#connection.ask(request, signal);
   }
 }
 
-interface GroupJson extends Omit<GroupNote, 'enforceRole'> {
+interface GroupJson extends Omit<GroupSettings, 'enforceRole'> {
   readonly enforceRole?: boolean;
   readonly groups: readonly GroupJson[];
 }
 
-function notesIn({ dependencies, enforceRole = false, groups, id }: GroupJson): readonly GroupNote[] {
-  return [{ id, dependencies, enforceRole }, ...groups.flatMap(notesIn)];
+function flattenGroups({ dependencies, enforceRole = false, groups, id }: GroupJson): readonly GroupSettings[] {
+  return [{ id, dependencies, enforceRole }, ...groups.flatMap(flattenGroups)];
 }
 
 /**
@@ -286,7 +286,7 @@ function pathOfJob(id: string): string {
   return `/mesoctl/v1/jobs/${encodeURIComponent(id)}`;
 }
 
-function eventOf(text: string): ServicesEvent | undefined {
+function eventOf(text: string): ServicesStreamEvent | undefined {
   const fields = text.split('\n').map((line) => /^(event|data): ?(.*)$/.exec(line));
   const data = fields.flatMap((field) => (field?.[1] === 'data' ? [field[2] ?? ''] : [])).join('\n');
   const type = fields.find((field) => field?.[1] === 'event')?.[2];

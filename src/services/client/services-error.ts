@@ -26,16 +26,16 @@ const UNKNOWN_IN_EARLIER_RELEASES = /look at what became of the change|a change 
 /** Placeholder for the app name, which a 409 response does not include. */
 const UNNAMED = 'one of these apps';
 
-interface Refused {
+interface ErrorBody {
   readonly message?: unknown;
   readonly details?: unknown;
   readonly deployments?: readonly { readonly id: string }[];
 }
 
-export async function errorOfServices(response: HttpResponse, what: string): Promise<MesoError> {
+export async function readServicesError(response: HttpResponse, what: string): Promise<MesoError> {
   const { address, status } = response;
   const text = await readBody(response, { maxBytes: MAX_BYTES, timeoutMs: TIMEOUT_MS }).then(String, () => '');
-  const refused = refusedOf(text);
+  const refused = parseErrorBody(text);
   const code = CODES[status] ?? 'PROTOCOL';
   const details = { status, address: formatAddress(address), ...refused };
   const [deployment] = refused.deployments ?? [];
@@ -58,17 +58,17 @@ export async function errorOfServices(response: HttpResponse, what: string): Pro
       details,
       suggestions: ['mesoctl login'],
     });
-  const faults = faultsOf(refused.details);
+  const faults = formatValidationErrors(refused.details);
   const message = faults.length > 0 ? faults.join('\n') : String(refused.message ?? `${what}: HTTP status ${status}`);
   return new MesoError(code, message, { details, suggestions: status === 403 ? ['mesoctl whoami'] : [] });
 }
 
-/** Whether a change may have been applied although it was answered with this error of `errorOfServices`. */
+/** Whether a change may have been applied although it was answered with this error of `readServicesError`. */
 export function isOutcomeUnknown({ details: { status }, message }: MesoError): boolean {
   return status === 500 || status === 504 || (Number(status) > 500 && UNKNOWN_IN_EARLIER_RELEASES.test(message));
 }
 
-function refusedOf(text: string): Refused {
+function parseErrorBody(text: string): ErrorBody {
   try {
     const value: unknown = JSON.parse(text);
     return typeof value === 'object' && value !== null ? value : {};
@@ -78,7 +78,7 @@ function refusedOf(text: string): Refused {
 }
 
 /** Formats validation errors as lines such as `/constraints(0): MAX_PER needs a whole number`. */
-function faultsOf(details: unknown): string[] {
+function formatValidationErrors(details: unknown): string[] {
   if (!Array.isArray(details)) return [];
   return details.map(({ errors, path }: { path?: unknown; errors?: unknown }) => {
     const why = Array.isArray(errors) ? errors.join('; ') : String(errors);
@@ -87,12 +87,12 @@ function faultsOf(details: unknown): string[] {
 }
 
 /** Rethrows `error`, adding the app's name if it is a deployment-lock error. `suggestions` replace the generic ones. */
-export function refuseLocked(error: unknown, name: string, suggestions?: readonly string[]): never {
-  throw error instanceof MesoError ? nameLocked(error, name, suggestions) : error;
+export function rethrowWithLockedApp(error: unknown, name: string, suggestions?: readonly string[]): never {
+  throw error instanceof MesoError ? withLockedAppName(error, name, suggestions) : error;
 }
 
 /** Adds the app's name to a deployment-lock error. Returns other errors unchanged. */
-export function nameLocked(error: MesoError, name: string, suggestions = error.suggestions): MesoError {
+export function withLockedAppName(error: MesoError, name: string, suggestions = error.suggestions): MesoError {
   if (!error.message.startsWith(UNNAMED)) return error;
   const { cause, code, details, message } = error;
   return new MesoError(code, message.replace(UNNAMED, name), { cause, details, suggestions });

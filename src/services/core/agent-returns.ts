@@ -3,7 +3,7 @@
  * the agent has re-registered. Until then it drops KILLs for them and omits them from reconciliation, and afterwards it
  * reports them only on request.
  */
-import type { Context } from './context.js';
+import type { ServicesContext } from './context.js';
 import type { ServicesEvent } from './protocol.js';
 
 /** How long a new leader waits for agents by default. It reports the tasks of agents that return later. */
@@ -12,7 +12,7 @@ const REREGISTRATION_MS = 10 * 60_000;
 const RECONCILE_DELAY_MS = 5_000;
 
 /** Must run before the event is applied to `books.agents`. */
-export function handleAgentReturns(context: Context, event: Extract<ServicesEvent, { readonly kind: 'agents' }>): void {
+export function handleAgentReturns(context: ServicesContext, event: Extract<ServicesEvent, { readonly kind: 'agents' }>): void {
   const { agents } = context.books;
   const flipped = event.changed.filter(({ id, isAway }) => (agents.get(id)?.isAway === true) !== (isAway === true));
   // A snapshot follows a gap in the event stream, in which any agent may have left and returned.
@@ -23,7 +23,7 @@ export function handleAgentReturns(context: Context, event: Extract<ServicesEven
 }
 
 /** Finds tasks that have no record here, such as those of a job that was deleted just before a takeover. */
-function reconcileSoon(context: Context): void {
+function reconcileSoon(context: ServicesContext): void {
   context.timers.cancel(context.lateReconciliation);
   context.lateReconciliation = context.after(RECONCILE_DELAY_MS, () => {
     if (context.books.framework.isConnected) context.outbox.push({ type: 'now', kind: 'reconcile', tasks: [] });

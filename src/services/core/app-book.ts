@@ -4,17 +4,17 @@
  */
 import type { TimerHandle } from '../../base/timers.js';
 import type { AppSpec } from '../spec/app-spec.js';
-import { Census } from './census.js';
-import { Delays } from './delays.js';
+import { InstanceIndex } from './census.js';
+import { LaunchBackoff } from './delays.js';
 import type { EndedTask } from './ended-tasks.js';
 import type { App, Instance, Rollout, TaskFailure } from './model.js';
 import { OfferCounts } from './offer-counts.js';
 import { ProgressClock } from './progress-clock.js';
 
-export class AppBook {
+export class AppEntry {
   readonly instances = new Map<string, Instance>();
-  readonly census = new Census();
-  readonly delays = new Delays();
+  readonly census = new InstanceIndex();
+  readonly delays = new LaunchBackoff();
   readonly offers = new OfferCounts();
   readonly progress = new ProgressClock();
   /** Ids of agents that recently failed to create this app's volumes and are temporarily avoided. */

@@ -4,9 +4,9 @@
  * Invariant: the archive has a limited size, and whatever it evicts leaves a gap, so that a rollback can refuse instead of restoring too little.
  */
 import { parentOf } from '../spec/app-id.js';
-import type { Context } from './context.js';
+import type { ServicesContext } from './context.js';
 import { groupsAbove } from './dependencies.js';
-import { MAX_OLDER } from './history.js';
+import { MAX_PREVIOUS_VERSIONS } from './history.js';
 import type { App, ArchiveEntry, Group } from './model.js';
 
 const MAX_ENTRIES = 1_000;
@@ -24,28 +24,28 @@ export function isGap({ group, versions }: ArchiveEntry): boolean {
  * Archives a deleted app. `history` is newest first and includes the current version. `until` is the version of the
  * delete request.
  */
-export function archiveApp(context: Context, history: readonly App[], until: string): void {
+export function archiveApp(context: ServicesContext, history: readonly App[], until: string): void {
   const [last, ...older] = history;
   if (last === undefined) return;
   // An earlier release did not store when an app was created. A history that is not full begins then.
-  const createdAt = last.createdAt ?? (older.length < MAX_OLDER ? history.at(-1)?.version : '');
+  const createdAt = last.createdAt ?? (older.length < MAX_PREVIOUS_VERSIONS ? history.at(-1)?.version : '');
   const versions = [{ ...last, createdAt }, ...older.slice(0, MAX_VERSIONS - 1)];
   put(context, `${last.spec.id}@app-${until}`, { id: last.spec.id, until, versions });
 }
 
 /** Archives a group's settings. `until` is the version of the request that replaces or deletes them. */
-export function archiveGroup(context: Context, group: Group, until: string): void {
+export function archiveGroup(context: ServicesContext, group: Group, until: string): void {
   put(context, `${group.id}@group-${until}`, { id: group.id, until, versions: [], group });
 }
 
-export function loadArchiveEntry(context: Context, key: string, entry: ArchiveEntry): void {
+export function loadArchiveEntry(context: ServicesContext, key: string, entry: ArchiveEntry): void {
   if (key === START_KEY) context.books.archiveStart = entry.until;
   else context.books.archive.set(key, entry);
-  context.sawVersion(entry.until);
+  context.observeVersion(entry.until);
 }
 
 /** Earlier releases archived nothing. After loading records of such a release, this stores the version at which the archive begins. */
-export function markArchiveStart(context: Context): void {
+export function markArchiveStart(context: ServicesContext): void {
   const { books, newestLegacyVersion, outbox } = context;
   const isNeeded =
     books.archiveStart === undefined
@@ -58,7 +58,7 @@ export function markArchiveStart(context: Context): void {
 }
 
 /** Evicts the oldest entries that exceed the limits. Call it once per request. */
-export function trimArchive(context: Context): void {
+export function trimArchive(context: ServicesContext): void {
   const { books, options, outbox } = context;
   const entries = [...books.archive].filter(([, entry]) => !isGap(entry));
   let bytesLeft = options.archiveBytes?.() ?? DEFAULT_MAX_BYTES;
@@ -92,7 +92,7 @@ function gapKeyOf(groupId: string): string {
 }
 
 /** An entry is stored as the history of an app id that cannot exist, which earlier releases ignore. */
-function put({ books, outbox }: Context, key: string, entry: ArchiveEntry): void {
+function put({ books, outbox }: ServicesContext, key: string, entry: ArchiveEntry): void {
   const { versions, ...archived } = entry;
   books.archive.set(key, entry);
   outbox.put({ kind: 'versions', appId: key, versions, archived });

@@ -3,9 +3,9 @@ const FIRST_MS: readonly number[] = [5_000, 10_000, 20_000];
 const THEN_EVERY_MS = 60_000;
 
 /** The first round that uses the maximum delay. */
-export const SLOW_ROUND = FIRST_MS.length;
+export const MAX_DELAY_RETRY_ROUND = FIRST_MS.length;
 
 /** Returns the delay before a reconciliation retry. `round` is zero-based. */
-export function askAgainMs(round: number): number {
+export function reconcileRetryDelayMs(round: number): number {
   return FIRST_MS[round] ?? THEN_EVERY_MS;
 }

@@ -1,18 +1,18 @@
 /** The complete in-memory state of the services core. Other modules read it through `ServicesView`. */
 
-import { AppBook } from './app-book.js';
+import { AppEntry } from './app-book.js';
 import type { EndedTask } from './ended-tasks.js';
 import { appIdOf } from './instance-id.js';
 import type { App, ArchiveEntry, Deployment, Group, Instance, Rollout, TaskFailure } from './model.js';
 import { ProbedTasks } from './probed-tasks.js';
-import type { AgentFacts } from './protocol.js';
-import { obstacleAt, ReservationBook } from './reservation-book.js';
+import type { SchedulerAgent } from './protocol.js';
+import { agentBlockingReason, ReservationIndex } from './reservation-book.js';
 import { ServicePorts } from './service-ports.js';
-import type { SeenReservation, ServicesView, UnusedOffer, Wait } from './view.js';
+import type { ReservationStatus, ServicesView, UnusedOffer, LaunchQueueStatus } from './view.js';
 
 const NO_INSTANCES: ReadonlyMap<string, Instance> = new Map();
 
-export class Books implements ServicesView {
+export class ServicesState implements ServicesView {
   isLoaded = false;
   framework: { readonly id?: string | undefined; readonly isConnected: boolean } = { isConnected: false };
   readonly apps = new Map<string, App>();
@@ -21,9 +21,9 @@ export class Books implements ServicesView {
   archiveStart: string | undefined;
   readonly deployments = new Map<string, Deployment>();
   readonly servicePorts = new ServicePorts();
-  readonly reservations = new ReservationBook();
+  readonly reservations = new ReservationIndex();
   readonly probed = new ProbedTasks();
-  readonly agents = new Map<string, AgentFacts & { readonly awaySince?: number | undefined }>();
+  readonly agents = new Map<string, SchedulerAgent & { readonly awaySince?: number | undefined }>();
   /** Fault-domain region of the leading master. */
   region: string | undefined;
   /** The framework's principal. */
@@ -33,18 +33,18 @@ export class Books implements ServicesView {
   /** Time of the current core step. */
   monotonicMs = 0;
   unixMs = 0;
-  readonly #books = new Map<string, AppBook>();
+  readonly #entries = new Map<string, AppEntry>();
   #areRolesNew = false;
   readonly #roles = new Map<string, number>();
   /** Maps an app id to the id of the deployment that locks it. */
   readonly #locks = new Map<string, string>();
 
-  book(appId: string): AppBook | undefined {
-    return this.#books.get(appId);
+  book(appId: string): AppEntry | undefined {
+    return this.#entries.get(appId);
   }
 
   /** Adds or updates an app. */
-  setApp(app: App): AppBook {
+  setApp(app: App): AppEntry {
     const { id } = app.spec;
     const before = this.apps.get(id);
     if (before?.spec.role !== app.spec.role) {
@@ -52,11 +52,11 @@ export class Books implements ServicesView {
       this.countRole(app.spec.role, 1);
     }
     this.apps.set(id, app);
-    const known = this.#books.get(id);
+    const known = this.#entries.get(id);
     if (known === undefined) {
-      const book = new AppBook(app);
-      this.#books.set(id, book);
-      return book;
+      const appEntry = new AppEntry(app);
+      this.#entries.set(id, appEntry);
+      return appEntry;
     }
     known.app = app;
     known.revision++;
@@ -67,7 +67,7 @@ export class Books implements ServicesView {
     const app = this.apps.get(appId);
     if (app !== undefined) this.countRole(app.spec.role, -1);
     this.apps.delete(appId);
-    this.#books.delete(appId);
+    this.#entries.delete(appId);
   }
 
   get areHealthKillsHeld(): boolean {
@@ -105,15 +105,15 @@ export class Books implements ServicesView {
   }
 
   instance(instanceId: string): Instance | undefined {
-    return this.#books.get(appIdOf(instanceId))?.instances.get(instanceId);
+    return this.#entries.get(appIdOf(instanceId))?.instances.get(instanceId);
   }
 
   instancesOf(appId: string): ReadonlyMap<string, Instance> {
-    return this.#books.get(appId)?.instances ?? NO_INSTANCES;
+    return this.#entries.get(appId)?.instances ?? NO_INSTANCES;
   }
 
   hasReadyInstance(appId: string): boolean {
-    const census = this.#books.get(appId)?.census;
+    const census = this.#entries.get(appId)?.census;
     return census !== undefined && [...census.versions()].some((version) => census.of(version).ready.size > 0);
   }
 
@@ -122,48 +122,48 @@ export class Books implements ServicesView {
   }
 
   versionsOf(appId: string): readonly App[] {
-    const book = this.#books.get(appId);
-    return book === undefined ? [] : [book.app, ...book.older];
+    const appEntry = this.#entries.get(appId);
+    return appEntry === undefined ? [] : [appEntry.app, ...appEntry.older];
   }
 
   rolloutOf(appId: string): Rollout | undefined {
-    return this.#books.get(appId)?.rollout;
+    return this.#entries.get(appId)?.rollout;
   }
 
   lastFailureOf(appId: string): TaskFailure | undefined {
-    return this.#books.get(appId)?.lastFailure;
+    return this.#entries.get(appId)?.lastFailure;
   }
 
   endedTasksOf(appId: string): readonly EndedTask[] {
-    return this.#books.get(appId)?.endedTasks ?? [];
+    return this.#entries.get(appId)?.endedTasks ?? [];
   }
 
-  reservationsOf(appId: string): readonly SeenReservation[] {
+  reservationsOf(appId: string): readonly ReservationStatus[] {
     return this.reservations
       .of(appId)
-      .map((one) => ({ ...one, obstacle: obstacleAt(this.agents.get(one.place.agentId), this.unixMs) }));
+      .map((one) => ({ ...one, obstacle: agentBlockingReason(this.agents.get(one.place.agentId), this.unixMs) }));
   }
 
-  waitOf(appId: string): Wait | undefined {
-    const book = this.#books.get(appId);
-    if (book === undefined) return undefined;
+  waitOf(appId: string): LaunchQueueStatus | undefined {
+    const appEntry = this.#entries.get(appId);
+    if (appEntry === undefined) return undefined;
     let [count, since, delayLeftMs] = [0, Number.POSITIVE_INFINITY, 0];
-    for (const version of book.census.versions())
-      for (const { phaseSince } of book.census.of(version).waiting.values()) {
+    for (const version of appEntry.census.versions())
+      for (const { phaseSince } of appEntry.census.of(version).waiting.values()) {
         count++;
         since = Math.min(since, phaseSince);
-        delayLeftMs = Math.max(delayLeftMs, book.delays.leftMs(version, this.monotonicMs));
+        delayLeftMs = Math.max(delayLeftMs, appEntry.delays.leftMs(version, this.monotonicMs));
       }
     if (count === 0) return undefined;
-    return { count, since, delayLeftMs, offers: book.offers.now };
+    return { count, since, delayLeftMs, offers: appEntry.offers.now };
   }
 
   unusedOffersOf(appId: string): readonly UnusedOffer[] {
-    return this.#books.get(appId)?.offers.lastUnused ?? [];
+    return this.#entries.get(appId)?.offers.lastUnused ?? [];
   }
 
   revisionOf(appId: string): number {
-    return this.#books.get(appId)?.revision ?? 0;
+    return this.#entries.get(appId)?.revision ?? 0;
   }
 
   /** Adjusts the number of apps, jobs and reservations that use `role`. */

@@ -4,7 +4,7 @@
  */
 import type { Instance } from './model.js';
 
-export type Standing =
+export type InstanceStatus =
   /** No task yet. */
   | 'waiting'
   /** The task is being launched or is starting. */
@@ -25,12 +25,12 @@ export type Standing =
   | 'replaced'
   | 'stopping';
 
-export type Standings = Readonly<Record<Standing, ReadonlyMap<string, Instance>>>;
+export type InstancesByStatus = Readonly<Record<InstanceStatus, ReadonlyMap<string, Instance>>>;
 
 /** The statuses that count towards the desired number of instances. */
-export const LIVE: readonly Standing[] = ['waiting', 'coming', 'up', 'ready', 'unheard', 'silent'];
+export const LIVE_STATUSES: readonly InstanceStatus[] = ['waiting', 'coming', 'up', 'ready', 'unheard', 'silent'];
 
-export function standingOf(instance: Instance): Standing {
+export function instanceStatusOf(instance: Instance): InstanceStatus {
   switch (instance.phase) {
     case 'waiting':
     case 'replaced':
@@ -48,7 +48,7 @@ export function standingOf(instance: Instance): Standing {
   }
 }
 
-type Groups = Record<Standing, Map<string, Instance>>;
+type Groups = Record<InstanceStatus, Map<string, Instance>>;
 
 const noGroups = (): Groups => ({
   waiting: new Map(),
@@ -62,19 +62,19 @@ const noGroups = (): Groups => ({
   stopping: new Map(),
 });
 
-const NOBODY: Standings = noGroups();
+const NO_INSTANCES: InstancesByStatus = noGroups();
 
-export class Census {
+export class InstanceIndex {
   readonly #byVersion = new Map<string, Groups>();
 
   /** Updates the index for one instance. `before` is undefined for an addition, `after` for a removal. */
   replace(before: Instance | undefined, after: Instance | undefined): void {
-    if (before !== undefined && !isSamePlace(before, after)) this.#remove(before);
-    if (after !== undefined) this.#groupsOf(after.version)[standingOf(after)].set(after.id, after);
+    if (before !== undefined && !isSameBucket(before, after)) this.#remove(before);
+    if (after !== undefined) this.#groupsOf(after.version)[instanceStatusOf(after)].set(after.id, after);
   }
 
-  of(version: string): Standings {
-    return this.#byVersion.get(version) ?? NOBODY;
+  of(version: string): InstancesByStatus {
+    return this.#byVersion.get(version) ?? NO_INSTANCES;
   }
 
   /** Returns the configuration versions that have at least one instance. */
@@ -92,15 +92,15 @@ export class Census {
 
   #remove(instance: Instance): void {
     const groups = this.#groupsOf(instance.version);
-    groups[standingOf(instance)].delete(instance.id);
+    groups[instanceStatusOf(instance)].delete(instance.id);
     if (Object.values(groups).every(({ size }) => size === 0)) this.#byVersion.delete(instance.version);
   }
 }
 
-function isSamePlace(before: Instance, after: Instance | undefined): boolean {
-  return after !== undefined && before.version === after.version && standingOf(before) === standingOf(after);
+function isSameBucket(before: Instance, after: Instance | undefined): boolean {
+  return after !== undefined && before.version === after.version && instanceStatusOf(before) === instanceStatusOf(after);
 }
 
-export function countLive(standings: Standings): number {
-  return LIVE.reduce((sum, standing) => sum + standings[standing].size, 0);
+export function countLive(standings: InstancesByStatus): number {
+  return LIVE_STATUSES.reduce((sum, standing) => sum + standings[standing].size, 0);
 }

@@ -1,22 +1,22 @@
 /** Applies a request to one app: creates, reconfigures, scales or deletes it. */
 import type { AppSpec } from '../spec/app-spec.js';
-import type { AppBook } from './app-book.js';
+import type { AppEntry } from './app-book.js';
 import { archiveApp } from './archive.js';
-import { isSame, needsNewTasks } from './configuration.js';
-import type { Context } from './context.js';
+import { isDeepEqual, needsNewTasks } from './configuration.js';
+import type { ServicesContext } from './context.js';
 import { putApp, storeApp } from './history.js';
 import type { App, ChangeNote, DeploymentAction, Rollout } from './model.js';
 import { lastHealthyOf } from './releases.js';
-import { hasEnded, setRollout } from './rollouts.js';
+import { hasRolloutEnded, setRollout } from './rollouts.js';
 
-export interface AppOutcome {
+export interface AppChangeOutcome {
   readonly appId: string;
   readonly isNew: boolean;
   /** Undefined if the app is updated in place, without affecting tasks. */
   readonly action?: Exclude<DeploymentAction, 'StartApplication'> | undefined;
 }
 
-export interface WantedApp {
+export interface AppChangeRequest {
   readonly appId: string;
   readonly spec: AppSpec | null;
   readonly restarts: boolean;
@@ -28,29 +28,29 @@ export interface WantedApp {
   readonly previous: Rollout | undefined;
 }
 
-type PlannedApp = Omit<WantedApp, 'by' | 'deploymentId'>;
+type PlannedApp = Omit<AppChangeRequest, 'by' | 'deploymentId'>;
 
 /** Applies the change. Returns undefined if the app already matches the request. */
-export function changeApp(context: Context, wanted: WantedApp): AppOutcome | undefined {
+export function changeApp(context: ServicesContext, wanted: AppChangeRequest): AppChangeOutcome | undefined {
   const { appId, spec } = wanted;
   const before = context.books.book(appId);
   if (spec === null) return before && deleteApp(context, before, wanted.version);
   if (before === undefined) return createApp(context, wanted, spec);
   const isSettled = before.rollout === undefined || before.rollout.state === 'returned';
   const isUntouched = isSettled && !before.app.isDeleting && !wanted.restarts;
-  if (isUntouched && isSame(before.app.spec, spec)) return undefined;
+  if (isUntouched && isDeepEqual(before.app.spec, spec)) return undefined;
   return updateApp(context, before, wanted, spec);
 }
 
 /** Returns what `changeApp` would return for an app that the request changes, without changing it. */
-export function predictOutcome(book: AppBook | undefined, wanted: PlannedApp): AppOutcome {
+export function predictOutcome(book: AppEntry | undefined, wanted: PlannedApp): AppChangeOutcome {
   const { appId, spec } = wanted;
   if (spec === null) return { appId, isNew: false, action: 'StopApplication' };
   if (book === undefined) return { appId, isNew: true, action: 'ScaleApplication' };
   return { appId, isNew: false, action: planUpdate(book, wanted, spec).action };
 }
 
-function deleteApp(context: Context, book: AppBook, version: string): AppOutcome {
+function deleteApp(context: ServicesContext, book: AppEntry, version: string): AppChangeOutcome {
   if (!book.app.isDeleting) archiveApp(context, [book.app, ...book.older], version);
   const app = { ...book.app, isDeleting: true };
   book.rollout = undefined;
@@ -60,7 +60,7 @@ function deleteApp(context: Context, book: AppBook, version: string): AppOutcome
   return { appId: app.spec.id, isNew: false, action: 'StopApplication' };
 }
 
-function createApp(context: Context, { appId, version, by, deploymentId }: WantedApp, spec: AppSpec): AppOutcome {
+function createApp(context: ServicesContext, { appId, version, by, deploymentId }: AppChangeRequest, spec: AppSpec): AppChangeOutcome {
   const app = { spec, version, lastScalingAt: version, lastConfigChangeAt: version, isDeleting: false, by };
   const book = putApp(context, { ...app, createdAt: version, isUnproven: true });
   setRollout(context, book, {
@@ -74,20 +74,20 @@ function createApp(context: Context, { appId, version, by, deploymentId }: Wante
   return { appId, isNew: true, action: 'ScaleApplication' };
 }
 
-function planUpdate(book: AppBook, wanted: PlannedApp, spec: AppSpec) {
+function planUpdate(book: AppEntry, wanted: PlannedApp, spec: AppSpec) {
   const { app: before } = book;
   const unfinished = wanted.previous?.state === 'returned' ? undefined : wanted.previous;
   const configuration = wanted.restarts ? wanted.version : configurationOf(book, spec, wanted);
   const isScaled = before.spec.instances !== spec.instances || before.isDeleting;
   const isReconfigured = configuration !== before.lastConfigChangeAt;
   const replacesTasks = isReconfigured || unfinished !== undefined;
-  let action: AppOutcome['action'];
+  let action: AppChangeOutcome['action'];
   if (replacesTasks && spec.instances > 0) action = 'RestartApplication';
   else if (replacesTasks || isScaled) action = 'ScaleApplication';
   return { action, configuration, isReconfigured, isScaled, unfinished };
 }
 
-function updateApp(context: Context, book: AppBook, wanted: WantedApp, spec: AppSpec): AppOutcome {
+function updateApp(context: ServicesContext, book: AppEntry, wanted: AppChangeRequest, spec: AppSpec): AppChangeOutcome {
   const { appId, version, by, deploymentId } = wanted;
   const { app: before } = book;
   const { action, configuration, isReconfigured, isScaled, unfinished } = planUpdate(book, wanted, spec);
@@ -129,7 +129,7 @@ function updateApp(context: Context, book: AppBook, wanted: WantedApp, spec: App
  * Returns the configuration version for `spec`. An existing configuration is reused if it matches, so that a rollback
  * keeps the tasks that still run it.
  */
-function configurationOf(book: AppBook, spec: AppSpec, { restores, version }: PlannedApp): string {
+function configurationOf(book: AppEntry, spec: AppSpec, { restores, version }: PlannedApp): string {
   const known = [restores ?? book.app.lastConfigChangeAt, book.app.lastConfigChangeAt, ...book.census.versions()];
   const isIt = (candidate: string): boolean => {
     const app = book.appOf(candidate);
@@ -139,7 +139,7 @@ function configurationOf(book: AppBook, spec: AppSpec, { restores, version }: Pl
 }
 
 /** The configuration other than `target` with the most ready instances. An app can serve requests without ever having been complete. */
-function servingConfigurationOf({ census }: AppBook, target: string): string | undefined {
+function servingConfigurationOf({ census }: AppEntry, target: string): string | undefined {
   const readyIn = (version: string): number => census.of(version).ready.size;
   const serving = [...census.versions()].filter((version) => version !== target && readyIn(version) > 0);
   return serving.sort((a, b) => readyIn(b) - readyIn(a) || (a < b ? 1 : -1))[0];
@@ -149,7 +149,7 @@ function servingConfigurationOf({ census }: AppBook, target: string): string | u
  * Whether the rollout has a canary phase. That requires instances of another configuration, and a rollback to the
  * healthy configuration skips it.
  */
-function needsCanary({ census }: AppBook, { spec, lastConfigChangeAt }: App, from: string): boolean {
+function needsCanary({ census }: AppEntry, { spec, lastConfigChangeAt }: App, from: string): boolean {
   if ((spec.rollout?.canary ?? 0) === 0 || spec.instances === 0 || lastConfigChangeAt === from) return false;
   return [...census.versions()].some((version) => version !== lastConfigChangeAt);
 }
@@ -162,6 +162,6 @@ function oldInstancesOf(before: App, after: App, unfinished: Rollout | undefined
   const isOnlyScaled =
     after.lastConfigChangeAt === before.lastConfigChangeAt && after.spec.instances !== before.spec.instances;
   if (isOnlyScaled && (isCanary || unfinished.state === 'paused')) return after.spec.instances;
-  const isHeld = unfinished.state === 'blocked' || (isCanary && !hasEnded(unfinished));
+  const isHeld = unfinished.state === 'blocked' || (isCanary && !hasRolloutEnded(unfinished));
   return isHeld ? unfinished.instancesBefore : before.spec.instances;
 }

@@ -6,19 +6,19 @@
 import { isRejection } from '../../base/rejection.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { archiveGroup, trimArchive } from './archive.js';
-import { type AppOutcome, changeApp, predictOutcome } from './change-app.js';
-import { isSame } from './configuration.js';
-import type { Context } from './context.js';
-import { Dependencies } from './dependencies.js';
-import { beginDeployment, cancelDeployment, stepsOf } from './deployments.js';
+import { type AppChangeOutcome, changeApp, predictOutcome } from './change-app.js';
+import { isDeepEqual } from './configuration.js';
+import type { ServicesContext } from './context.js';
+import { DependencyResolver } from './dependencies.js';
+import { beginDeployment, cancelDeployment, deploymentStepsOf } from './deployments.js';
 import { findIdClash } from './id-clashes.js';
 import type { App, ChangeNote, Deployment, Group, OriginalGroup, Rollout } from './model.js';
-import type { Answer, AppChange, Change } from './protocol.js';
+import type { AppChangeResult, AppChange, ServicesChange } from './protocol.js';
 import { reservationClash } from './residents.js';
 import { ServicePorts } from './service-ports.js';
-import { tell } from './tell.js';
+import { publishEvent } from './tell.js';
 
-type AppsChange = Extract<Change, { readonly type: 'apps' }>;
+type AppsChange = Extract<ServicesChange, { readonly type: 'apps' }>;
 
 /** Clients match this text of Marathon. */
 export const LOCKED_MESSAGE =
@@ -39,10 +39,10 @@ interface Plan {
  * Applies a change of apps and groups. `cancels` is a deployment to cancel even if the request changes none of its
  * apps.
  */
-export function changeApps(context: Context, request: AppsChange, by: ChangeNote, cancels?: string): Answer {
+export function changeApps(context: ServicesContext, request: AppsChange, by: ChangeNote, cancels?: string): AppChangeResult {
   const answer = tryChange(context, request, by, cancels);
   if (request.isDryRun !== true && (answer.type === 'locked' || answer.type === 'refused'))
-    tell(context, 'group_change_failed', {
+    publishEvent(context, 'group_change_failed', {
       groupId: groupOf(request),
       version: new Date(context.now.unixMs).toISOString(),
       reason: answer.type === 'locked' ? LOCKED_MESSAGE : answer.message,
@@ -50,7 +50,7 @@ export function changeApps(context: Context, request: AppsChange, by: ChangeNote
   return answer;
 }
 
-function tryChange(context: Context, request: AppsChange, by: ChangeNote, cancels: string | undefined): Answer {
+function tryChange(context: ServicesContext, request: AppsChange, by: ChangeNote, cancels: string | undefined): AppChangeResult {
   const { books } = context;
   if (request.apps.some(({ id, basedOn }) => (books.apps.get(id)?.version ?? null) !== basedOn))
     return { type: 'stale' };
@@ -76,8 +76,8 @@ function tryChange(context: Context, request: AppsChange, by: ChangeNote, cancel
   const depths = depthsOf(context, change, groups);
   if (typeof depths === 'string') return refuse(422, depths);
   // Assigning service ports takes them, so a dry run ends here.
-  if (request.isDryRun === true) return { type: 'planned', steps: stepsOf(predictOutcomes(context, change), depths) };
-  const specs = giveServicePorts(context, change);
+  if (request.isDryRun === true) return { type: 'planned', steps: deploymentStepsOf(predictOutcomes(context, change), depths) };
+  const specs = allocateServicePorts(context, change);
   if (typeof specs === 'string') return refuse(422, specs);
 
   const rollouts = new Map(change.apps.map(({ id }) => [id, books.rolloutOf(id)]));
@@ -85,35 +85,35 @@ function tryChange(context: Context, request: AppsChange, by: ChangeNote, cancel
     const deployment = books.deployments.get(id);
     if (deployment !== undefined) cancelDeployment(context, deployment);
   }
-  return carryOut(context, change, by, { specs, groups, depths, running, rollouts });
+  return applyPlan(context, change, by, { specs, groups, depths, running, rollouts });
 }
 
 /** The deployments that hold an app which the request changes. */
-function conflictsOf(context: Context, { apps }: AppsChange): Set<string> {
+function conflictsOf(context: ServicesContext, { apps }: AppsChange): Set<string> {
   const { books } = context;
   const changed = apps.filter((app) => books.lockOf(app.id) !== undefined && !isUnchanged(context, app));
   return new Set(changed.flatMap(({ id }) => books.lockOf(id) ?? []));
 }
 
-function isUnchanged({ books, options }: Context, { id, spec, restarts }: AppChange): boolean {
+function isUnchanged({ books, options }: ServicesContext, { id, spec, restarts }: AppChange): boolean {
   const before = books.apps.get(id);
   if (before === undefined || before.isDeleting) return spec === null;
   if (spec === null || restarts === true) return false;
   // A service port that the request leaves open keeps its number.
-  return isSame(before.spec, options.giveServicePorts(spec, before.spec, new Set(), options.random));
+  return isDeepEqual(before.spec, options.giveServicePorts(spec, before.spec, new Set(), options.random));
 }
 
-function predictOutcomes(context: Context, { apps }: AppsChange): readonly AppOutcome[] {
+function predictOutcomes(context: ServicesContext, { apps }: AppsChange): readonly AppChangeOutcome[] {
   const { books, options } = context;
   // No stored configuration has this name, which is all that the prediction needs of a new version.
   const version = 'dry-run';
   return apps
     .filter((app) => !isUnchanged(context, app))
     .map(({ id: appId, spec: requested, restarts = false, restores }) => {
-      const book = books.book(appId);
-      const withPorts = requested && options.giveServicePorts(requested, book?.app.spec, new Set(), options.random);
+      const appEntry = books.book(appId);
+      const withPorts = requested && options.giveServicePorts(requested, appEntry?.app.spec, new Set(), options.random);
       const spec = isRejection(withPorts) ? requested : withPorts;
-      return predictOutcome(book, { appId, spec, restarts, restores, version, previous: book?.rollout });
+      return predictOutcome(appEntry, { appId, spec, restarts, restores, version, previous: appEntry?.rollout });
     });
 }
 
@@ -121,7 +121,7 @@ function predictOutcomes(context: Context, { apps }: AppsChange): readonly AppOu
  * Returns an error if the change would turn an app into a pod or vice versa. They share one id space, and clients of
  * one kind could not read the other's history.
  */
-function clashOf({ books }: Context, { id, spec }: AppChange): string | undefined {
+function clashOf({ books }: ServicesContext, { id, spec }: AppChange): string | undefined {
   const before = books.apps.get(id);
   if (before === undefined || spec === null || (before.spec.pod === undefined) === (spec.pod === undefined))
     return undefined;
@@ -129,17 +129,17 @@ function clashOf({ books }: Context, { id, spec }: AppChange): string | undefine
   return `${id} is ${kind}: ${before.isDeleting ? 'wait until it is gone' : 'delete it first'}, or take another id`;
 }
 
-function refuse(status: 409 | 422, message: string): Answer {
+function refuse(status: 409 | 422, message: string): AppChangeResult {
   return { type: 'refused', status, message };
 }
 
-function carryOut(context: Context, change: AppsChange, by: ChangeNote, plan: Plan): Answer {
+function applyPlan(context: ServicesContext, change: AppsChange, by: ChangeNote, plan: Plan): AppChangeResult {
   const { specs, groups, depths, running, rollouts } = plan;
   const version = context.newVersion();
   const id = context.options.uuid();
   const originalGroups = putGroups(context, groups, version);
   const original: Record<string, App | null> = {};
-  const outcomes: AppOutcome[] = [];
+  const outcomes: AppChangeOutcome[] = [];
   for (const { id: appId, restarts = false, restores } of change.apps) {
     const before = context.books.apps.get(appId);
     const spec = specs.get(appId) ?? null;
@@ -153,9 +153,9 @@ function carryOut(context: Context, change: AppsChange, by: ChangeNote, plan: Pl
   // The client of a repeated request waits for the deployment in its answer, so that must not be an empty one.
   if (outcomes.length === 0 && running !== undefined)
     return { type: 'deployed', deploymentId: running.id, version: running.version };
-  const steps = stepsOf(outcomes, depths);
+  const steps = deploymentStepsOf(outcomes, depths);
   const affectedApps = outcomes.map(({ appId }) => appId);
-  tell(context, 'group_change_success', { groupId: groupOf(change), version });
+  publishEvent(context, 'group_change_success', { groupId: groupOf(change), version });
   beginDeployment(context, { id, version, affectedApps, steps, step: 0, original, originalGroups });
   return { type: 'deployed', deploymentId: id, version };
 }
@@ -170,7 +170,7 @@ function groupOf({ apps, groups = [] }: AppsChange): string {
 
 /* ---------------------------------------------------------------- groups, dependencies, ports */
 
-function changedGroups({ books }: Context, change: AppsChange): ReadonlyMap<string, Group | null> {
+function changedGroups({ books }: ServicesContext, change: AppsChange): ReadonlyMap<string, Group | null> {
   return new Map(
     (change.groups ?? []).map((group) => {
       const version = books.groups.get(group.id)?.version ?? '';
@@ -181,7 +181,7 @@ function changedGroups({ books }: Context, change: AppsChange): ReadonlyMap<stri
 
 /** Applies the group changes and returns the previous settings. */
 function putGroups(
-  context: Context,
+  context: ServicesContext,
   groups: ReadonlyMap<string, Group | null>,
   version: string,
 ): Deployment['originalGroups'] {
@@ -190,7 +190,7 @@ function putGroups(
   for (const [id, wanted] of groups) {
     const before = books.groups.get(id);
     const group = wanted && { ...wanted, version, createdAt: before === undefined ? version : before.createdAt };
-    if (before !== undefined && isSame(group, { ...before, version })) continue;
+    if (before !== undefined && isDeepEqual(group, { ...before, version })) continue;
     if (before !== undefined) archiveGroup(context, before, version);
     if (before !== undefined || group !== null) replaced[id] = { before, isDeleted: group === null };
     if (group === null) {
@@ -206,12 +206,12 @@ function putGroups(
 
 /** Returns each app's dependency depth, or an error message. */
 function depthsOf(
-  { books }: Context,
+  { books }: ServicesContext,
   { apps }: AppsChange,
   groups: ReadonlyMap<string, Group | null>,
 ): ReadonlyMap<string, number> | string {
   const changed = new Map(apps.map(({ id, spec }) => [id, spec]));
-  const needs = new Dependencies({
+  const needs = new DependencyResolver({
     spec: (id) => (changed.has(id) ? (changed.get(id) ?? undefined) : books.apps.get(id)?.spec),
     appIds: () => new Set([...books.apps.keys(), ...changed.keys()]),
     group: (id) => (groups.has(id) ? (groups.get(id) ?? undefined) : books.groups.get(id)),
@@ -226,8 +226,8 @@ function depthsOf(
 }
 
 /** Returns each app's spec with service ports assigned. On failure, allocates no port and returns an error message. */
-function giveServicePorts(
-  { books, options }: Context,
+function allocateServicePorts(
+  { books, options }: ServicesContext,
   { apps }: AppsChange,
 ): ReadonlyMap<string, AppSpec | null> | string {
   const specs = new Map<string, AppSpec | null>();

@@ -7,11 +7,11 @@
 import type { AppSpec, HealthCheck } from '../spec/app-spec.js';
 import { isAgentCheck, isOnHostNetwork } from '../spec/app-traits.js';
 import { healthChecksOf } from './image-notices.js';
-import type { Place } from './model.js';
+import type { InstancePlacement } from './model.js';
 import { isOnAgentLocalNetwork } from './task-addresses.js';
 
 /** In the order of the app's ports; null where a mapping has no host port. */
-type HostPorts = Place['ports'];
+type HostPorts = InstancePlacement['ports'];
 
 export interface CheckTarget {
   readonly on: 'agent' | 'task';
@@ -63,7 +63,7 @@ export function delegatedCheckOf(spec: AppSpec, hostPorts: HostPorts): HealthChe
 }
 
 /** Returns the index of the health check that the task's agent runs, or -1. A task that an earlier release launched has no delegated check. */
-export function agentCheckIndexOf(spec: AppSpec, place: Place | undefined): number {
+export function agentCheckIndexOf(spec: AppSpec, place: InstancePlacement | undefined): number {
   const delegated = place?.hasDelegatedCheck === true ? delegatedCheckOf(spec, place.ports) : undefined;
   return healthChecksOf(spec, place).findIndex((check) => check === delegated || !hasSchedulerProtocol(check));
 }

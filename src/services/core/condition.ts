@@ -1,7 +1,7 @@
 /** Maps the phase of an instance to the `condition` in Marathon's events and responses. */
 import type { Instance } from './model.js';
 
-export type Condition =
+export type MarathonCondition =
   | 'Scheduled'
   | 'Provisioned'
   | 'Staging'
@@ -11,7 +11,7 @@ export type Condition =
   | 'UnreachableInactive'
   | 'Killing';
 
-export function conditionOf({ phase, task }: Pick<Instance, 'phase' | 'task'>): Condition {
+export function marathonConditionOf({ phase, task }: Pick<Instance, 'phase' | 'task'>): MarathonCondition {
   switch (phase) {
     case 'waiting':
       return 'Scheduled';

@@ -20,7 +20,7 @@ const IN_PLACE: ReadonlySet<string> = new Set<keyof AppSpec>([
 ]);
 
 export function needsNewTasks(before: AppSpec, after: AppSpec): boolean {
-  return !isSame(partOfTasks(before), partOfTasks(after));
+  return !isDeepEqual(partOfTasks(before), partOfTasks(after));
 }
 
 function partOfTasks(spec: AppSpec): Record<string, unknown> {
@@ -28,12 +28,12 @@ function partOfTasks(spec: AppSpec): Record<string, unknown> {
 }
 
 /** Deep equality that treats undefined properties as absent. */
-export function isSame(a: unknown, b: unknown): boolean {
+export function isDeepEqual(a: unknown, b: unknown): boolean {
   if (a === b) return true;
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false;
   if (Array.isArray(a) !== Array.isArray(b)) return false;
   const [x, y] = [a as Record<string, unknown>, b as Record<string, unknown>];
   const keys = new Set([...Object.keys(x), ...Object.keys(y)]);
-  for (const key of keys) if (!isSame(x[key], y[key])) return false;
+  for (const key of keys) if (!isDeepEqual(x[key], y[key])) return false;
   return true;
 }

@@ -6,26 +6,26 @@
 import type * as mesos from '../../wire/gen/mesos.js';
 import { noticesIn } from '../../wire/task-notices.js';
 import type { AppSpec } from '../spec/app-spec.js';
-import type { Finding } from './health.js';
+import type { HealthCheckReport } from './health.js';
 import { containerTaskIdOf } from './instance-id.js';
-import { type ContainerFacts, type Instance, liveContainersOf } from './model.js';
-import { factsOf, isFailure, meaningOf } from './statuses.js';
+import { type ContainerStatusDetails, type Instance, liveContainersOf } from './model.js';
+import { taskStatusDetailsOf, isFailure, classifyTaskStatus } from './statuses.js';
 
-export function containerFactsOf({ containers }: Instance, name: string): ContainerFacts | undefined {
+export function containerDetailsOf({ containers }: Instance, name: string): ContainerStatusDetails | undefined {
   return containers?.find((facts) => facts.name === name);
 }
 
 /** Returns the instance with a status update applied to container `name`. */
-export function withStatus(instance: Instance, name: string, status: mesos.TaskStatus, at: number): Instance {
-  const before = containerFactsOf(instance, name);
+export function withContainerStatus(instance: Instance, name: string, status: mesos.TaskStatus, at: number): Instance {
+  const before = containerDetailsOf(instance, name);
   const facts = {
-    ...factsOf(status, { task: before, place: instance.place }, at),
+    ...taskStatusDetailsOf(status, { task: before, place: instance.place }, at),
     name,
     reason: status.reason,
     isHealthy: status.healthy ?? before?.isHealthy,
   };
   const containers = [...(instance.containers ?? []).filter((other) => other !== before), facts];
-  if (meaningOf(status) !== 'ended') return { ...instance, containers };
+  if (classifyTaskStatus(status) !== 'ended') return { ...instance, containers };
   const { message, reason, state } = status;
   const { killedAfterGraceSeconds } = noticesIn(status.labels);
   return {
@@ -35,12 +35,12 @@ export function withStatus(instance: Instance, name: string, status: mesos.TaskS
   };
 }
 
-export function haveAllSpoken(instance: Instance): boolean {
-  return liveContainersOf(instance).every((name) => containerFactsOf(instance, name) !== undefined);
+export function haveAllContainersReported(instance: Instance): boolean {
+  return liveContainersOf(instance).every((name) => containerDetailsOf(instance, name) !== undefined);
 }
 
 /** Whether a container has terminated unsuccessfully, which stops the whole pod. */
-export function isEnding({ ends = [] }: Instance): boolean {
+export function isPodTerminating({ ends = [] }: Instance): boolean {
   return ends.some(({ state }) => state !== 'TASK_FINISHED');
 }
 
@@ -48,13 +48,13 @@ export function isEnding({ ends = [] }: Instance): boolean {
  * Returns the pod's aggregate status. `last` must already be applied to `instance`. Undefined means unchanged until the
  * other containers report, which they do one at a time after a takeover or an agent's return.
  */
-export function statusOfAll(instance: Instance, last: mesos.TaskStatus): mesos.TaskStatus | undefined {
-  const live = liveContainersOf(instance).map((name) => containerFactsOf(instance, name));
-  if (live.length === 0) return endOfAll(instance, last);
-  if (meaningOf(last) === 'unreachable') return last;
-  const meanings = live.map((facts) => facts && meaningOf(facts));
+export function aggregatePodStatus(instance: Instance, last: mesos.TaskStatus): mesos.TaskStatus | undefined {
+  const live = liveContainersOf(instance).map((name) => containerDetailsOf(instance, name));
+  if (live.length === 0) return terminalPodStatus(instance, last);
+  if (classifyTaskStatus(last) === 'unreachable') return last;
+  const meanings = live.map((facts) => facts && classifyTaskStatus(facts));
   // An unreachable instance is dropped without a KILL, so a single live container must make the pod reachable again.
-  if (meanings.includes('unreachable') && meaningOf(last) === 'ended') return undefined;
+  if (meanings.includes('unreachable') && classifyTaskStatus(last) === 'ended') return undefined;
   const { healthy: _, check_status: __, ...common } = last;
   if (meanings.every((meaning) => meaning === 'running')) return { ...common, state: 'TASK_RUNNING' };
   if (instance.phase === 'running' && !meanings.includes('coming')) return undefined;
@@ -65,7 +65,7 @@ export function statusOfAll(instance: Instance, last: mesos.TaskStatus): mesos.T
  * Returns the terminal status of the container that caused the pod to stop. Containers killed as a consequence may have
  * reported first.
  */
-function endOfAll({ ends = [], id, incarnation }: Instance, last: mesos.TaskStatus): mesos.TaskStatus {
+function terminalPodStatus({ ends = [], id, incarnation }: Instance, last: mesos.TaskStatus): mesos.TaskStatus {
   const cause = ends.find(({ state }) => isFailure(state)) ?? ends.find(({ state }) => state !== 'TASK_FINISHED');
   if (cause === undefined) return last;
   const { message, name, reason, state } = cause;
@@ -77,12 +77,12 @@ function endOfAll({ ends = [], id, incarnation }: Instance, last: mesos.TaskStat
  * Returns the pod's new health check results, each with the index of its check. A finished container is treated as
  * healthy.
  */
-export function findingsOf(instance: Instance, { pod }: AppSpec, speaker: string): readonly Finding[] {
+export function podHealthReportsOf(instance: Instance, { pod }: AppSpec, reportingContainer: string): readonly HealthCheckReport[] {
   const checked = pod?.containers.filter(({ healthCheck }) => healthCheck !== undefined) ?? [];
   return checked.flatMap(({ name }, check) => {
-    const facts = containerFactsOf(instance, name);
+    const facts = containerDetailsOf(instance, name);
     const isGood = instance.ends?.some((end) => end.name === name) === true || facts?.isHealthy;
-    const isNew = name === speaker || isGood !== (instance.health[check]?.isAlive ?? false);
+    const isNew = name === reportingContainer || isGood !== (instance.health[check]?.isAlive ?? false);
     const cause = `container ${name} is not healthy${facts?.message ? `: ${facts.message}` : ''}`;
     return isGood === undefined || !isNew ? [] : [{ check, isGood, cause }];
   });

@@ -8,26 +8,26 @@ import type { Random } from '../../base/random.js';
 import type { Rejection } from '../../base/rejection.js';
 import { type TimerHandle, Timers } from '../../base/timers.js';
 import type { JobRecord } from '../jobs/protocol.js';
-import type { PassInput, PassResult } from '../placement/placement.js';
+import type { PlacementInput, PlacementResult } from '../placement/placement.js';
 import type { TakenPorts } from '../placement/service-ports.js';
 import type { AppSpec } from '../spec/app-spec.js';
-import type { AppBook } from './app-book.js';
-import { Books } from './books.js';
-import { type JobsHost, type JobsPart, jobsHostOf } from './jobs-part.js';
-import { Kills } from './kills.js';
+import type { AppEntry } from './app-book.js';
+import { ServicesState } from './books.js';
+import { type JobsHost, type JobSchedulerHooks, jobsHostOf } from './jobs-part.js';
+import { KillTracker } from './kills.js';
 import { DEFAULT_LAUNCH_TIMEOUT_MS } from './launch-timeout.js';
 import type { Rollout } from './model.js';
 import { Outbox } from './outbox.js';
-import { Placing } from './placing.js';
-import { RestingPorts } from './resting-ports.js';
-import { VolumeKeeper } from './volume-keeper.js';
-import { Works } from './works.js';
+import { OfferManager } from './placing.js';
+import { PortCooldown } from './resting-ports.js';
+import { ReservationReconciler } from './volume-keeper.js';
+import { IncrementalWork } from './works.js';
 
 export interface ServicesCoreOptions {
   readonly random: Random;
   readonly uuid: () => string;
   /** The placement function, `matchInSlices`. Each `next()` does a small amount of work. */
-  readonly match: (input: PassInput) => Iterator<undefined, PassResult>;
+  readonly match: (input: PlacementInput) => Iterator<undefined, PlacementResult>;
   /**
    * Assigns the service ports that are 0, preferring those of `previous`. `taken` holds the ports of all other apps.
    */
@@ -37,7 +37,7 @@ export interface ServicesCoreOptions {
     taken: TakenPorts,
     random: Random,
   ) => AppSpec | Rejection;
-  readonly jobs?: JobsPart | undefined;
+  readonly jobs?: JobSchedulerHooks | undefined;
   /** Maximum units of work per step, such as apps reconciled or offers matched. */
   readonly stepBudget?: number | undefined;
   /** The current size limit of the archive of deleted apps, in bytes of JSON. */
@@ -46,20 +46,20 @@ export interface ServicesCoreOptions {
   readonly launchTimeoutMs?: number | undefined;
 }
 
-export class Context {
+export class ServicesContext {
   readonly options: ServicesCoreOptions;
-  readonly books = new Books();
+  readonly books = new ServicesState();
   readonly outbox = new Outbox();
   readonly timers = new Timers<() => void>();
   /** Ids of apps that have changed since they were last reconciled. */
   readonly changed = new Set<string>();
-  readonly kills = new Kills();
-  readonly placing = new Placing();
-  readonly volumes = new VolumeKeeper();
-  readonly restingPorts = new RestingPorts();
+  readonly kills = new KillTracker();
+  readonly placing = new OfferManager();
+  readonly volumes = new ReservationReconciler();
+  readonly restingPorts = new PortCooldown();
   /** Ids of deployments that may be able to advance. */
   readonly checked = new Set<string>();
-  readonly works = new Works();
+  readonly works = new IncrementalWork();
   /** Ids of agents whose maintenance has become imminent or was cancelled. */
   readonly leavingAgents = new Set<string>();
   /** Job records buffered during loading, because the job scheduler loads them all at once. */
@@ -79,7 +79,7 @@ export class Context {
   /** Rollouts that have ended since deployments were last checked. */
   readonly endedRollouts: Rollout[] = [];
   /** Pending timer by instance id. An instance has at most one. */
-  readonly #wakes = new Map<string, TimerHandle>();
+  readonly #instanceTimers = new Map<string, TimerHandle>();
   #stepAt: number | undefined;
   #lastVersionMs = 0;
   #now: Instant = { monotonicMs: 0, unixMs: 0 };
@@ -120,30 +120,30 @@ export class Context {
   }
 
   /** Schedules a reconciliation of the app after `delayMs`, even if it does not change. */
-  lookAgain(book: AppBook, delayMs: number): void {
-    this.timers.cancel(book.look);
-    book.look = this.after(delayMs, () => this.changed.add(book.app.spec.id));
+  reconcileLater(appEntry: AppEntry, delayMs: number): void {
+    this.timers.cancel(appEntry.look);
+    appEntry.look = this.after(delayMs, () => this.changed.add(appEntry.app.spec.id));
   }
 
   /** Sets the instance's timer, replacing any previous one. */
-  wake(instanceId: string, delayMs: number, run: () => void): void {
-    this.letSleep(instanceId);
+  setInstanceTimer(instanceId: string, delayMs: number, run: () => void): void {
+    this.cancelInstanceTimer(instanceId);
     const handle = this.after(delayMs, () => {
-      this.#wakes.delete(instanceId);
+      this.#instanceTimers.delete(instanceId);
       run();
     });
-    this.#wakes.set(instanceId, handle);
+    this.#instanceTimers.set(instanceId, handle);
   }
 
-  isWaiting(instanceId: string): boolean {
-    return this.#wakes.has(instanceId);
+  hasInstanceTimer(instanceId: string): boolean {
+    return this.#instanceTimers.has(instanceId);
   }
 
-  letSleep(instanceId: string): void {
-    const handle = this.#wakes.get(instanceId);
+  cancelInstanceTimer(instanceId: string): void {
+    const handle = this.#instanceTimers.get(instanceId);
     if (handle === undefined) return;
     this.timers.cancel(handle);
-    this.#wakes.delete(instanceId);
+    this.#instanceTimers.delete(instanceId);
   }
 
   /** Returns a version timestamp for a new change. Versions strictly increase, even if the clock goes backwards. */
@@ -153,7 +153,7 @@ export class Context {
   }
 
   /** Records a version loaded from the store, so that new versions are later. */
-  sawVersion(version: string): void {
+  observeVersion(version: string): void {
     const ms = Date.parse(version);
     if (!Number.isNaN(ms)) this.#lastVersionMs = Math.max(this.#lastVersionMs, ms);
   }

@@ -15,18 +15,18 @@ interface Delay {
 }
 
 /** Launch outcomes of one configuration's tasks. */
-export interface Attempts {
+export interface LaunchAttempts {
   readonly failures: number;
   /** Tasks that were killed because a health check failed. */
   readonly unhealthy: number;
   readonly hasRun: boolean;
 }
 
-const NO_ATTEMPTS: Attempts = { failures: 0, unhealthy: 0, hasRun: false };
+const NO_ATTEMPTS: LaunchAttempts = { failures: 0, unhealthy: 0, hasRun: false };
 
-export class Delays {
+export class LaunchBackoff {
   readonly #delays = new Map<string, Delay>();
-  readonly #attempts = new Map<string, Attempts>();
+  readonly #attempts = new Map<string, LaunchAttempts>();
 
   /**
    * Records a task failure and returns the delay before the next launch, in ms. `launchedAt` is the failed task's
@@ -37,10 +37,10 @@ export class Delays {
     this.#attempts.set(version, { ...attempts, failures: attempts.failures + 1 });
     const last = this.#delays.get(version);
     const longest = spec.maxLaunchDelaySeconds * 1000;
-    const isForgotten = last === undefined || at > last.until + longest;
+    const hasExpired = last === undefined || at > last.until + longest;
     const ageMs = Math.max(0, unixMs - launchedAt);
-    if (!isForgotten && at - ageMs < last.failedAt) return Math.max(0, last.until - at);
-    const ms = Math.min(longest, isForgotten ? spec.backoffSeconds * 1000 : last.ms * spec.backoffFactor);
+    if (!hasExpired && at - ageMs < last.failedAt) return Math.max(0, last.until - at);
+    const ms = Math.min(longest, hasExpired ? spec.backoffSeconds * 1000 : last.ms * spec.backoffFactor);
     this.#delays.set(version, { ms, until: at + ms, failedAt: at });
     return ms;
   }
@@ -56,7 +56,7 @@ export class Delays {
     if (!attempts.hasRun) this.#attempts.set(version, { ...attempts, hasRun: true });
   }
 
-  attemptsOf(version: string): Attempts {
+  attemptsOf(version: string): LaunchAttempts {
     return this.#attempts.get(version) ?? NO_ATTEMPTS;
   }
 

@@ -5,7 +5,7 @@
 import type { AppSpec } from '../spec/app-spec.js';
 import type { Group } from './model.js';
 
-export interface Tree {
+export interface DependencySource {
   spec(appId: string): AppSpec | undefined;
   appIds(): Iterable<string>;
   group(groupId: string): Group | undefined;
@@ -14,13 +14,13 @@ export interface Tree {
 /** Limits the recursion depth on long dependency chains. */
 const MAX_DEPTH = 1000;
 
-export class Dependencies {
-  readonly #tree: Tree;
+export class DependencyResolver {
+  readonly #tree: DependencySource;
   readonly #below = new Map<string, readonly string[]>();
   readonly #depths = new Map<string, number>();
   readonly #path: string[] = [];
 
-  constructor(tree: Tree) {
+  constructor(tree: DependencySource) {
     this.#tree = tree;
   }
 

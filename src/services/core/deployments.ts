@@ -5,17 +5,17 @@
  * Invariant: an app belongs to at most one deployment.
  */
 
-import type { AppOutcome } from './change-app.js';
-import type { Context } from './context.js';
+import type { AppChangeOutcome } from './change-app.js';
+import type { ServicesContext } from './context.js';
 import { publishCheckChanges } from './health-check-events.js';
 import type { Deployment, DeploymentAction } from './model.js';
-import { release } from './reservations.js';
-import { beginRollout, hasEnded, setRollout } from './rollouts.js';
-import { tell, tellDeployment } from './tell.js';
+import { releaseReservation } from './reservations.js';
+import { beginRollout, hasRolloutEnded, setRollout } from './rollouts.js';
+import { publishEvent, publishDeploymentEvent } from './tell.js';
 
 type Step = Deployment['steps'][number];
 
-export function stepsOf(outcomes: readonly AppOutcome[], depths: ReadonlyMap<string, number>): readonly Step[] {
+export function deploymentStepsOf(outcomes: readonly AppChangeOutcome[], depths: ReadonlyMap<string, number>): readonly Step[] {
   const actions = outcomes.flatMap(({ appId: app, action }) => (action === undefined ? [] : [{ action, app }]));
   const stopped = actions.filter(({ action }) => action === 'StopApplication');
   const started = outcomes.flatMap(({ appId: app, isNew }) =>
@@ -33,7 +33,7 @@ export function stepsOf(outcomes: readonly AppOutcome[], depths: ReadonlyMap<str
   return [stopped, started, ...others].filter(({ length }) => length > 0);
 }
 
-export function beginDeployment(context: Context, deployment: Deployment): void {
+export function beginDeployment(context: ServicesContext, deployment: Deployment): void {
   context.books.addDeployment(deployment);
   publishStep(context, 'deployment_info', deployment);
   for (const id of deployment.affectedApps) {
@@ -44,23 +44,23 @@ export function beginDeployment(context: Context, deployment: Deployment): void 
 }
 
 /** Publishes an event about the current step. A deployment that affects no task has no steps. */
-function publishStep(context: Context, type: string, deployment: Deployment): void {
+function publishStep(context: ServicesContext, type: string, deployment: Deployment): void {
   const step = deployment.steps[deployment.step];
-  if (step !== undefined) tellDeployment(context, type, deployment, { step });
+  if (step !== undefined) publishDeploymentEvent(context, type, deployment, { step });
 }
 
 /** Starts the actions of the current step, and advances immediately if there is nothing to wait for. */
-function runStep(context: Context, deployment: Deployment): void {
+function runStep(context: ServicesContext, deployment: Deployment): void {
   for (const { app } of deployment.steps[deployment.step] ?? []) {
-    const book = context.books.book(app);
-    const rollout = book?.rollout;
+    const appEntry = context.books.book(app);
+    const rollout = appEntry?.rollout;
     if (
-      book !== undefined &&
+      appEntry !== undefined &&
       rollout?.state === 'blocked' &&
       rollout.deploymentId === deployment.id &&
       !isStart(deployment)
     )
-      beginRollout(context, book, rollout);
+      beginRollout(context, appEntry, rollout);
   }
   context.outbox.put({ kind: 'deployment', deployment });
   checkDeployment(context, deployment.id);
@@ -71,14 +71,14 @@ function isStart({ steps, step }: Deployment): boolean {
 }
 
 /** Advances, completes or fails a deployment. Called whenever one of its apps finishes its rollout or is removed. */
-export function checkDeployment(context: Context, id: string): void {
+export function checkDeployment(context: ServicesContext, id: string): void {
   const deployment = context.books.deployments.get(id);
   if (deployment === undefined) return;
   const actions = deployment.steps[deployment.step] ?? [];
   // A rollout that is done has no record, so one that has ended did not reach its goal.
   const failed = actions
     .map(({ app }) => context.books.rolloutOf(app))
-    .find((rollout) => rollout?.deploymentId === id && hasEnded(rollout));
+    .find((rollout) => rollout?.deploymentId === id && hasRolloutEnded(rollout));
   if (failed !== undefined) {
     failDeployment(context, deployment, `${failed.appId}: ${failed.reason ?? failed.state}`);
     return;
@@ -93,52 +93,52 @@ export function checkDeployment(context: Context, id: string): void {
     return;
   }
   endDeployment(context, deployment);
-  tellDeployment(context, 'deployment_success', deployment);
+  publishDeploymentEvent(context, 'deployment_success', deployment);
 }
 
-function isDone(context: Context, { id }: Deployment, app: string, action: DeploymentAction): boolean {
+function isDone(context: ServicesContext, { id }: Deployment, app: string, action: DeploymentAction): boolean {
   if (action === 'StartApplication') return true;
-  const book = context.books.book(app);
-  if (book === undefined) return true;
+  const appEntry = context.books.book(app);
+  if (appEntry === undefined) return true;
   if (action === 'StopApplication') return false;
-  return book.rollout?.deploymentId !== id;
+  return appEntry.rollout?.deploymentId !== id;
 }
 
 /** Fails a deployment after one of its rollouts has failed. Rollouts that have not started stay blocked. */
-function failDeployment(context: Context, deployment: Deployment, reason: string): void {
+function failDeployment(context: ServicesContext, deployment: Deployment, reason: string): void {
   endDeployment(context, deployment);
   for (const app of deployment.affectedApps) {
-    const book = context.books.book(app);
-    if (book?.rollout?.deploymentId === deployment.id && book.rollout.state === 'blocked')
-      setRollout(context, book, { ...book.rollout, reason });
+    const appEntry = context.books.book(app);
+    if (appEntry?.rollout?.deploymentId === deployment.id && appEntry.rollout.state === 'blocked')
+      setRollout(context, appEntry, { ...appEntry.rollout, reason });
   }
   publishStep(context, 'deployment_step_failure', deployment);
-  tellDeployment(context, 'deployment_failed', deployment, { reason });
+  publishDeploymentEvent(context, 'deployment_failed', deployment, { reason });
 }
 
 /** Cancels a deployment without rolling back, and unlocks its apps. */
-export function cancelDeployment(context: Context, deployment: Deployment): void {
+export function cancelDeployment(context: ServicesContext, deployment: Deployment): void {
   endDeployment(context, deployment);
   for (const app of deployment.affectedApps) {
-    const book = context.books.book(app);
-    const rollout = book?.rollout;
-    if (book !== undefined && rollout?.deploymentId === deployment.id && !hasEnded(rollout))
-      setRollout(context, book, { ...rollout, state: 'cancelled' });
+    const appEntry = context.books.book(app);
+    const rollout = appEntry?.rollout;
+    if (appEntry !== undefined && rollout?.deploymentId === deployment.id && !hasRolloutEnded(rollout))
+      setRollout(context, appEntry, { ...rollout, state: 'cancelled' });
   }
-  tellDeployment(context, 'deployment_failed', deployment, { reason: 'cancelled' });
+  publishDeploymentEvent(context, 'deployment_failed', deployment, { reason: 'cancelled' });
 }
 
-function endDeployment(context: Context, deployment: Deployment): void {
+function endDeployment(context: ServicesContext, deployment: Deployment): void {
   context.books.removeDeployment(deployment);
   context.outbox.remove({ kind: 'deployment', id: deployment.id });
 }
 
 /** Removes a deleted app after its last instance has terminated. */
-export function removeApp(context: Context, appId: string): void {
+export function removeApp(context: ServicesContext, appId: string): void {
   const { books, outbox } = context;
-  for (const reservation of books.reservations.of(appId)) release(context, reservation);
+  for (const reservation of books.reservations.of(appId)) releaseReservation(context, reservation);
   // The event takes its role from the app, so it is created before the app is removed.
-  tell(context, 'app_terminated_event', { appId });
+  publishEvent(context, 'app_terminated_event', { appId });
   books.removeApp(appId);
   outbox.remove({ kind: 'app', id: appId });
   outbox.remove({ kind: 'versions', id: appId });

@@ -1,6 +1,6 @@
 /** How long an instance keeps serving after it has left the API and DNS, so that load balancers notice before it gets SIGTERM. Pure. */
 import type { AppSpec } from '../spec/app-spec.js';
-import { leastReady } from './reconcile-app.js';
+import { minReadyInstances } from './reconcile-app.js';
 
 /** The same as the default of `rollout.drain`. */
 const DEFAULT_DRAIN_SECONDS = 5;
@@ -12,5 +12,5 @@ const DEFAULT_DRAIN_SECONDS = 5;
 export function drainSecondsOf(spec: AppSpec): number {
   if (spec.rollout !== undefined) return spec.rollout.drainSeconds;
   const hasPorts = (spec.container?.portMappings ?? spec.portDefinitions).length > 0;
-  return hasPorts && (spec.instances > 1 || leastReady(spec) > 0) ? DEFAULT_DRAIN_SECONDS : 0;
+  return hasPorts && (spec.instances > 1 || minReadyInstances(spec) > 0) ? DEFAULT_DRAIN_SECONDS : 0;
 }

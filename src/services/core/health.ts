@@ -8,30 +8,30 @@
 
 import type { AppSpec, HealthCheck } from '../spec/app-spec.js';
 import { isAgentCheck } from '../spec/app-traits.js';
-import type { AppBook } from './app-book.js';
-import type { Context } from './context.js';
+import type { AppEntry } from './app-book.js';
+import type { ServicesContext } from './context.js';
 import { publishFailedCheck } from './health-check-events.js';
 import { healthChecksOf, IMAGE_CHECK } from './image-notices.js';
-import { put, stop } from './instances.js';
+import { put, stopInstance } from './instances.js';
 import { type HealthResult, type Instance, taskIdOf } from './model.js';
 import type { ProbeOutcome } from './probed-tasks.js';
 import { beginProbes } from './probes.js';
 import type { ProbeResult } from './protocol.js';
-import { tell } from './tell.js';
+import { publishEvent } from './tell.js';
 
 const NO_RESULT: HealthResult = { isAlive: false, consecutiveFailures: 0 };
 const WARNING_EVERY_MS = 60_000;
 const MAX_COMMAND_LENGTH = 100;
 
-export function handleProbe(context: Context, result: ProbeResult): void {
+export function handleProbe(context: ServicesContext, result: ProbeResult): void {
   const instance = context.books.instance(result.instanceId);
   if (instance === undefined || instance.incarnation !== result.incarnation || instance.phase !== 'running') return;
-  const book = context.books.book(instance.appId);
-  const spec = book?.appOf(instance.version)?.spec;
-  if (book === undefined || spec === undefined) return;
-  if (result.check === 'readiness') handleReadiness(context, book, instance, result);
+  const appEntry = context.books.book(instance.appId);
+  const spec = appEntry?.appOf(instance.version)?.spec;
+  if (appEntry === undefined || spec === undefined) return;
+  if (result.check === 'readiness') handleReadiness(context, appEntry, instance, result);
   else
-    handleHealth(context, book, instance, spec, {
+    handleHealth(context, appEntry, instance, spec, {
       check: result.check,
       isGood: result.isGood,
       cause: result.cause,
@@ -39,17 +39,17 @@ export function handleProbe(context: Context, result: ProbeResult): void {
     });
 }
 
-function handleReadiness(context: Context, book: AppBook, instance: Instance, result: ProbeResult): void {
+function handleReadiness(context: ServicesContext, appEntry: AppEntry, instance: Instance, result: ProbeResult): void {
   if (instance.readiness === undefined) return;
   const { status, contentType, body, isGood } = result;
   const cause = isGood ? undefined : (result.cause ?? `status ${status}`);
   const readiness = { name: instance.readiness.name, isReady: isGood, status, contentType, body, cause };
-  const next = put(context, book, { ...instance, readiness });
-  if (isGood) beginProbes(context, book, next);
-  judge(context, book, next);
+  const next = put(context, appEntry, { ...instance, readiness });
+  if (isGood) beginProbes(context, appEntry, next);
+  updateReadiness(context, appEntry, next);
 }
 
-export interface Finding {
+export interface HealthCheckReport {
   readonly check: number;
   readonly isGood: boolean;
   readonly cause?: string | undefined;
@@ -58,47 +58,47 @@ export interface Finding {
 }
 
 export function handleHealth(
-  context: Context,
-  book: AppBook,
+  context: ServicesContext,
+  appEntry: AppEntry,
   instance: Instance,
   spec: AppSpec,
-  finding: Finding,
+  report: HealthCheckReport,
 ): void {
   const checks = healthChecksOf(spec, instance.place);
-  const how = checks[finding.check];
+  const how = checks[report.check];
   if (how === undefined) return;
   const at = context.now.unixMs;
-  const before = instance.health[finding.check] ?? NO_RESULT;
+  const before = instance.health[report.check] ?? NO_RESULT;
   const { monotonicMs } = context.now;
-  const ageMs = monotonicMs - (book.runningSinceMs.get(instance.id) ?? monotonicMs);
+  const ageMs = monotonicMs - (appEntry.runningSinceMs.get(instance.id) ?? monotonicMs);
   const isEarly = before.firstSuccessAt === undefined && ageMs < how.gracePeriodSeconds * 1000;
   // The grace period does not hide the failure of an instance that was healthy before the takeover.
-  const outcome = finding.probe && outcomeOf(finding.probe);
-  if (outcome !== undefined && !finding.isGood && isEarly && !before.isAlive) {
+  const outcome = report.probe && outcomeOf(report.probe);
+  if (outcome !== undefined && !report.isGood && isEarly && !before.isAlive) {
     if (instance.hasBeenReady === true) context.books.probed.record(instance, outcome);
     // As in Marathon, the task is reported as not alive although the failure is not counted.
-    if (instance.health.length === 0) put(context, book, { ...instance, health: checks.map(() => NO_RESULT) });
+    if (instance.health.length === 0) put(context, appEntry, { ...instance, health: checks.map(() => NO_RESULT) });
     return;
   }
-  if (!finding.isGood) publishFailedCheck(context, spec, instance.id, how);
-  const after = resultAfter(before, finding, at);
+  if (!report.isGood) publishFailedCheck(context, spec, instance.id, how);
+  const after = resultAfter(before, report, at);
   // An agent runs only the first of an app's agent checks. As in Marathon, the others share its result.
   const sharesResult = (other: HealthCheck) => spec.pod === undefined && isAgentCheck(how) && isAgentCheck(other);
   const health = checks.map((other, i) =>
-    i === finding.check || sharesResult(other) ? after : (instance.health[i] ?? NO_RESULT),
+    i === report.check || sharesResult(other) ? after : (instance.health[i] ?? NO_RESULT),
   );
   const isHealthy = health.every(({ isAlive }) => isAlive);
-  const next = put(context, book, { ...instance, health, isHealthy });
-  if (isHealthy !== instance.isHealthy) tellHealth(context, next, isHealthy);
+  const next = put(context, appEntry, { ...instance, health, isHealthy });
+  if (isHealthy !== instance.isHealthy) publishHealthChange(context, next, isHealthy);
   // The success of one check does not clear the failure of another.
-  const isMixed = finding.isGood && health.some(({ consecutiveFailures }) => consecutiveFailures > 0);
+  const isMixed = report.isGood && health.some(({ consecutiveFailures }) => consecutiveFailures > 0);
   if (outcome !== undefined && !isMixed) context.books.probed.record(next, outcome);
-  if (outcome === undefined || finding.isGood || !isBeyond(how, before)) judge(context, book, next);
+  if (outcome === undefined || report.isGood || !hasReachedMaxFailures(how, before)) updateReadiness(context, appEntry, next);
   else if (context.books.probed.allowKill(next.id, outcome, monotonicMs))
-    stopUnhealthy(context, book, next, finding.cause);
+    stopUnhealthy(context, appEntry, next, report.cause);
   else {
     if (context.books.probed.isCutOff) warnOfProber(context);
-    judge(context, book, next);
+    updateReadiness(context, appEntry, next);
   }
 }
 
@@ -107,7 +107,7 @@ function outcomeOf({ isGood, status }: ProbeResult): ProbeOutcome {
   return status === undefined ? 'unanswered' : 'failed';
 }
 
-function resultAfter(before: HealthResult, { isGood, cause }: Finding, at: number): HealthResult {
+function resultAfter(before: HealthResult, { isGood, cause }: HealthCheckReport, at: number): HealthResult {
   if (isGood)
     return {
       ...before,
@@ -126,13 +126,13 @@ function resultAfter(before: HealthResult, { isGood, cause }: Finding, at: numbe
 }
 
 /** Whether `maxConsecutiveFailures` has been reached. As in Marathon, the current failure is not included. */
-function isBeyond({ maxConsecutiveFailures: most }: HealthCheck, { consecutiveFailures }: HealthResult): boolean {
-  return most > 0 && consecutiveFailures >= most;
+function hasReachedMaxFailures({ maxConsecutiveFailures: maxFailures }: HealthCheck, { consecutiveFailures }: HealthResult): boolean {
+  return maxFailures > 0 && consecutiveFailures >= maxFailures;
 }
 
-function tellHealth(context: Context, { id, appId, version }: Instance, isHealthy: boolean): void {
-  tell(context, 'health_status_changed_event', { appId, instanceId: id, version, alive: isHealthy });
-  tell(context, 'instance_health_changed_event', {
+function publishHealthChange(context: ServicesContext, { id, appId, version }: Instance, isHealthy: boolean): void {
+  publishEvent(context, 'health_status_changed_event', { appId, instanceId: id, version, alive: isHealthy });
+  publishEvent(context, 'instance_health_changed_event', {
     instanceId: id,
     runSpecId: appId,
     healthy: isHealthy,
@@ -140,11 +140,11 @@ function tellHealth(context: Context, { id, appId, version }: Instance, isHealth
   });
 }
 
-function stopUnhealthy(context: Context, book: AppBook, instance: Instance, cause: string | undefined): void {
+function stopUnhealthy(context: ServicesContext, appEntry: AppEntry, instance: Instance, cause: string | undefined): void {
   const { id, appId, version, place } = instance;
   const reason = cause ?? 'health checks failed';
-  recordUnhealthyKill(context, book, instance, taskIdOf(instance));
-  tell(context, 'unhealthy_instance_kill_event', {
+  recordUnhealthyKill(context, appEntry, instance, taskIdOf(instance));
+  publishEvent(context, 'unhealthy_instance_kill_event', {
     appId,
     taskId: taskIdOf(instance),
     instanceId: id,
@@ -157,18 +157,18 @@ function stopUnhealthy(context: Context, book: AppBook, instance: Instance, caus
     task_id: taskIdOf(instance),
     cause: reason,
   });
-  stop(context, book, instance, 0);
+  stopInstance(context, appEntry, instance, 0);
 }
 
 /** Makes a kill by the scheduler or by an agent the last failure of the app, with the check that failed most often and its result. */
-export function recordUnhealthyKill(context: Context, book: AppBook, instance: Instance, taskId: string): void {
+export function recordUnhealthyKill(context: ServicesContext, appEntry: AppEntry, instance: Instance, taskId: string): void {
   const { appId, health, place, version } = instance;
   const failures = health.map(({ consecutiveFailures }) => consecutiveFailures);
   const index = Math.max(0, failures.indexOf(Math.max(...failures)));
-  const check = healthChecksOf(book.appOf(version)?.spec, place)[index];
+  const check = healthChecksOf(appEntry.appOf(version)?.spec, place)[index];
   const reason = health[index]?.lastFailureCause ?? 'health checks failed';
-  book.delays.killedAsUnready(version);
-  book.lastFailure = {
+  appEntry.delays.killedAsUnready(version);
+  appEntry.lastFailure = {
     appId,
     taskId,
     agentId: place?.agentId,
@@ -189,7 +189,7 @@ function describeCheck(check: HealthCheck): string {
   return path === undefined ? `${protocol} check` : `${protocol} check of ${path}`;
 }
 
-function warnOfProber(context: Context): void {
+function warnOfProber(context: ServicesContext): void {
   if (context.now.monotonicMs < context.silentUntilMs) return;
   context.silentUntilMs = context.now.monotonicMs + WARNING_EVERY_MS;
   const message = 'most health checks fail at once: nothing is stopped for it, look at the network of this machine';
@@ -199,21 +199,21 @@ function warnOfProber(context: Context): void {
 /* ---------------------------------------------------------------- ready */
 
 /** Updates `isReady`. An instance becomes ready once all its checks have passed for `minHealthySeconds`. */
-export function judge(context: Context, book: AppBook, instance: Instance): void {
-  const spec = book.appOf(instance.version)?.spec;
+export function updateReadiness(context: ServicesContext, appEntry: AppEntry, instance: Instance): void {
+  const spec = appEntry.appOf(instance.version)?.spec;
   const isChecked = healthChecksOf(spec, instance.place).length > 0;
   const isGood = (!isChecked || instance.isHealthy === true) && instance.readiness?.isReady !== false;
   if (!isGood) {
-    context.letSleep(instance.id);
-    if (instance.isReady) put(context, book, { ...instance, isReady: false });
+    context.cancelInstanceTimer(instance.id);
+    if (instance.isReady) put(context, appEntry, { ...instance, isReady: false });
     return;
   }
-  if (instance.isReady || context.isWaiting(instance.id)) return;
+  if (instance.isReady || context.hasInstanceTimer(instance.id)) return;
   const leftMs = instance.hasBeenReady === true ? 0 : (spec?.rollout?.minHealthySeconds ?? 0) * 1000;
   const becomeReady = (): void => {
-    const current = book.instances.get(instance.id);
-    if (current?.phase === 'running') put(context, book, { ...current, isReady: true, hasBeenReady: true });
+    const current = appEntry.instances.get(instance.id);
+    if (current?.phase === 'running') put(context, appEntry, { ...current, isReady: true, hasBeenReady: true });
   };
   if (leftMs <= 0) becomeReady();
-  else context.wake(instance.id, leftMs, becomeReady);
+  else context.setInstanceTimer(instance.id, leftMs, becomeReady);
 }

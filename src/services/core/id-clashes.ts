@@ -5,7 +5,7 @@
 import { parentOf } from '../spec/app-id.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { dnsLabelOf } from '../spec/dns-label.js';
-import type { Books } from './books.js';
+import type { ServicesState } from './books.js';
 import { groupsAbove } from './dependencies.js';
 import type { App, Group } from './model.js';
 import type { AppChange } from './protocol.js';
@@ -15,7 +15,7 @@ import type { AppChange } from './protocol.js';
  * deleted. Conflicts that are already stored are ignored, so those apps can still be changed.
  */
 export function findIdClash(
-  books: Pick<Books, 'apps' | 'groups'>,
+  books: Pick<ServicesState, 'apps' | 'groups'>,
   apps: readonly AppChange[],
   groups: ReadonlyMap<string, Group | null>,
 ): string | undefined {

@@ -2,7 +2,7 @@
 import type { TaskStatus } from '../../wire/gen/mesos.js';
 import { noticesIn } from '../../wire/task-notices.js';
 import type { AppSpec, HealthCheck } from '../spec/app-spec.js';
-import type { Place } from './model.js';
+import type { InstancePlacement } from './model.js';
 
 /** An image can declare any number of volumes, and each instance stores them. */
 const MAX_VOLUMES = 5;
@@ -21,13 +21,13 @@ export const IMAGE_CHECK: HealthCheck = {
 };
 
 /** Returns the checks whose results an instance has, in order. */
-export function healthChecksOf(spec: AppSpec | undefined, place: Place | undefined): readonly HealthCheck[] {
+export function healthChecksOf(spec: AppSpec | undefined, place: InstancePlacement | undefined): readonly HealthCheck[] {
   const defined = spec?.healthChecks ?? [];
   return defined.length === 0 && place?.hasImageCheck === true ? [IMAGE_CHECK] : defined;
 }
 
 /** Returns `place` itself if the status adds nothing to it. */
-export function withImageNotices(place: Place | undefined, { labels }: TaskStatus): Place | undefined {
+export function withImageNotices(place: InstancePlacement | undefined, { labels }: TaskStatus): InstancePlacement | undefined {
   if (place === undefined || place.unbackedVolumes !== undefined) return place;
   const { unbackedVolumes, usesImageHealthCheck } = noticesIn(labels);
   if (!usesImageHealthCheck && unbackedVolumes.length === 0) return place;

@@ -1,34 +1,34 @@
 /** Earlier releases did not store which versions of an app had been healthy. This module infers it from the history and the rollout. */
-import type { AppBook } from './app-book.js';
-import type { Context } from './context.js';
+import type { AppEntry } from './app-book.js';
+import type { ServicesContext } from './context.js';
 import { storeApp } from './history.js';
 import { lastHealthyOf, withInferredHealth } from './releases.js';
-import { hasEnded } from './rollouts.js';
+import { hasRolloutEnded } from './rollouts.js';
 
 /** Call it once all records are loaded. */
-export function inferHealth(context: Context): void {
+export function inferHealth(context: ServicesContext): void {
   for (const appId of context.books.apps.keys()) {
-    const book = context.books.book(appId);
-    if (book !== undefined) inferHealthOf(context, book);
+    const appEntry = context.books.book(appId);
+    if (appEntry !== undefined) inferHealthOf(context, appEntry);
   }
 }
 
-function inferHealthOf(context: Context, book: AppBook): void {
-  const stored = [book.app, ...book.older];
+function inferHealthOf(context: ServicesContext, appEntry: AppEntry): void {
+  const stored = [appEntry.app, ...appEntry.older];
   if (stored.every(({ isUnproven }) => isUnproven !== undefined)) return;
-  const versions = withInferredHealth(stored, book.rollout);
-  const [app = book.app, ...older] = versions;
+  const versions = withInferredHealth(stored, appEntry.rollout);
+  const [app = appEntry.app, ...older] = versions;
   context.books.setApp(app);
-  const hasNewMarks = older.some(({ isUnproven }, at) => isUnproven === true && book.older[at]?.isUnproven !== true);
-  book.older = older;
+  const hasNewMarks = older.some(({ isUnproven }, at) => isUnproven === true && appEntry.older[at]?.isUnproven !== true);
+  appEntry.older = older;
   // The rollout is part of the evidence, and it is deleted when it completes.
   if (hasNewMarks) context.outbox.put({ kind: 'versions', appId: app.spec.id, versions: older });
 
   // Earlier releases could make a version that had been rolled back the target of the next rollback.
-  const { rollout } = book;
-  if (rollout?.from === undefined || rollout.state === 'returning' || hasEnded(rollout)) return;
+  const { rollout } = appEntry;
+  if (rollout?.from === undefined || rollout.state === 'returning' || hasRolloutEnded(rollout)) return;
   const healthy = lastHealthyOf(versions);
-  if (healthy === undefined || book.appOf(rollout.from)?.isUnproven !== true) return;
-  book.rollout = { ...rollout, from: healthy.lastConfigChangeAt };
-  storeApp(context, book);
+  if (healthy === undefined || appEntry.appOf(rollout.from)?.isUnproven !== true) return;
+  appEntry.rollout = { ...rollout, from: healthy.lastConfigChangeAt };
+  storeApp(context, appEntry);
 }

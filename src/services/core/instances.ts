@@ -8,47 +8,47 @@
 
 import type { AppSpec } from '../spec/app-spec.js';
 import { graceSecondsOf } from '../spec/app-traits.js';
-import type { AppBook } from './app-book.js';
-import { standingOf } from './census.js';
+import type { AppEntry } from './app-book.js';
+import { instanceStatusOf } from './census.js';
 import { delegatedCheckOf } from './check-targets.js';
-import { conditionOf } from './condition.js';
-import type { Context } from './context.js';
+import { marathonConditionOf } from './condition.js';
+import type { ServicesContext } from './context.js';
 import { drainSecondsOf } from './draining.js';
 import { instanceIdOf } from './instance-id.js';
 import { launchTimeoutMessage } from './launch-timeout.js';
-import { type Instance, type Place, type Reservation, taskIdOf, taskIdsOf } from './model.js';
+import { type Instance, type InstancePlacement, type Reservation, taskIdOf, taskIdsOf } from './model.js';
 import { endProbes } from './probes.js';
-import { tell, tellInstance, tellStatus } from './tell.js';
+import { publishEvent, publishInstanceChange, publishStatusUpdate } from './tell.js';
 
 /** Replaces an instance record, publishes the resulting events, and marks the app for reconciliation if needed. */
-export function put(context: Context, book: AppBook, instance: Instance): Instance {
-  const before = book.instances.get(instance.id);
-  context.books.underWay += isUnderWay(instance) - isUnderWay(before);
-  book.replace(instance);
-  if (before === undefined || before.version !== instance.version || standingOf(before) !== standingOf(instance))
+export function put(context: ServicesContext, appEntry: AppEntry, instance: Instance): Instance {
+  const before = appEntry.instances.get(instance.id);
+  context.books.underWay += launchingCount(instance) - launchingCount(before);
+  appEntry.replace(instance);
+  if (before === undefined || before.version !== instance.version || instanceStatusOf(before) !== instanceStatusOf(instance))
     context.changed.add(instance.appId);
-  if (before === undefined || conditionOf(before) !== conditionOf(instance)) tellInstance(context, instance);
+  if (before === undefined || marathonConditionOf(before) !== marathonConditionOf(instance)) publishInstanceChange(context, instance);
   // Store readiness. Otherwise load balancers would have no backends after a takeover until all were checked again.
   if (before !== undefined && before.isReady !== instance.isReady) {
     context.outbox.put({ kind: 'instance', instance });
     const { appId, id: instanceId, isReady } = instance;
-    tell(context, 'instance_ready_changed_event', { appId, instanceId, isReady }, true);
+    publishEvent(context, 'instance_ready_changed_event', { appId, instanceId, isReady }, true);
   }
   return instance;
 }
 
 /** Returns 1 if the instance is launching (between ACCEPT and TASK_RUNNING), otherwise 0. */
-function isUnderWay(instance: Instance | undefined): number {
+function launchingCount(instance: Instance | undefined): number {
   return instance?.phase === 'placed' || instance?.phase === 'starting' ? 1 : 0;
 }
 
 /** Queues a new instance. With `home`, it reuses that reservation's instance id and volumes. */
-export function addWaiting(context: Context, book: AppBook, version: string, home?: Reservation): void {
-  const { id: appId } = book.app.spec;
-  const isReplacement = book.losses > 0 || undefined;
-  if (book.losses > 0) book.losses--;
-  book.waits++;
-  put(context, book, {
+export function queueInstance(context: ServicesContext, appEntry: AppEntry, version: string, home?: Reservation): void {
+  const { id: appId } = appEntry.app.spec;
+  const isReplacement = appEntry.losses > 0 || undefined;
+  if (appEntry.losses > 0) appEntry.losses--;
+  appEntry.waits++;
+  put(context, appEntry, {
     id: home?.instanceId ?? instanceIdOf(appId, context.options.uuid()),
     appId,
     incarnation: (home?.incarnation ?? 0) + 1,
@@ -62,12 +62,12 @@ export function addWaiting(context: Context, book: AppBook, version: string, hom
 }
 
 /** Marks an instance as placed on an agent, stores it, and starts its launch timeout. */
-export function placeIn(context: Context, book: AppBook, waiting: Instance, place: Place): void {
+export function markInstancePlaced(context: ServicesContext, appEntry: AppEntry, waiting: Instance, place: InstancePlacement): void {
   const { id, appId, incarnation, version } = waiting;
   const phaseSince = context.now.unixMs;
-  const spec = book.appOf(version)?.spec;
+  const spec = appEntry.appOf(version)?.spec;
   const hasDelegatedCheck = spec !== undefined && delegatedCheckOf(spec, place.ports) !== undefined;
-  const placed = put(context, book, {
+  const placed = put(context, appEntry, {
     id,
     appId,
     incarnation,
@@ -79,26 +79,26 @@ export function placeIn(context: Context, book: AppBook, waiting: Instance, plac
     isReady: false,
   });
   context.outbox.put({ kind: 'instance', instance: placed });
-  watchStart(context, book, placed);
+  startLaunchTimeout(context, appEntry, placed);
 }
 
 /** Starts or restarts the launch timeout. It also restarts with each connection to the master, because no update can arrive without one. */
-export function watchStart(context: Context, book: AppBook, { id }: Instance, waitMs = context.launchTimeoutMs): void {
-  context.wake(id, waitMs, () => {
-    const instance = book.instances.get(id);
+export function startLaunchTimeout(context: ServicesContext, appEntry: AppEntry, { id }: Instance, waitMs = context.launchTimeoutMs): void {
+  context.setInstanceTimer(id, waitMs, () => {
+    const instance = appEntry.instances.get(id);
     if (instance === undefined) return;
     const leftMs = context.launchTimeoutMs - context.connectedForMs;
-    if (leftMs >= 1) watchStart(context, book, instance, leftMs);
-    else abandonLaunch(context, book, instance);
+    if (leftMs >= 1) startLaunchTimeout(context, appEntry, instance, leftMs);
+    else abandonLaunch(context, appEntry, instance);
   });
 }
 
-function abandonLaunch(context: Context, book: AppBook, instance: Instance): void {
+function abandonLaunch(context: ServicesContext, appEntry: AppEntry, instance: Instance): void {
   const { appId, place, task, version } = instance;
   const taskId = taskIdOf(instance);
   context.outbox.log('warn', 'a task did not start in time', { task_id: taskId });
-  book.delays.killedAsUnready(version);
-  book.lastFailure = {
+  appEntry.delays.killedAsUnready(version);
+  appEntry.lastFailure = {
     appId,
     taskId,
     agentId: place?.agentId,
@@ -108,17 +108,17 @@ function abandonLaunch(context: Context, book: AppBook, instance: Instance): voi
     version,
     at: context.now.unixMs,
   };
-  stop(context, book, instance, 0);
+  stopInstance(context, appEntry, instance, 0);
 }
 
 /**
  * Stops an instance: marks it as not ready immediately and kills it after `drainMs`. A waiting or unreachable instance
  * is removed without a KILL.
  */
-export function stop(context: Context, book: AppBook, instance: Instance, drainMs: number): void {
+export function stopInstance(context: ServicesContext, appEntry: AppEntry, instance: Instance, drainMs: number): void {
   if (instance.phase === 'stopping') return;
   if (instance.phase === 'waiting' || instance.phase === 'unreachable' || instance.phase === 'replaced') {
-    forget(context, book, instance, 'Killed');
+    removeInstance(context, appEntry, instance, 'Killed');
     return;
   }
   endProbes(context, instance);
@@ -126,58 +126,58 @@ export function stop(context: Context, book: AppBook, instance: Instance, drainM
   const phaseSince = context.now.unixMs;
   // Clear the health results, because many load balancers consider nothing else.
   const out = { isReady: false, health: [], isHealthy: undefined } as const;
-  const stopping = put(context, book, { ...instance, ...out, phase: 'stopping', phaseSince });
+  const stopping = put(context, appEntry, { ...instance, ...out, phase: 'stopping', phaseSince });
   context.outbox.put({ kind: 'instance', instance: stopping });
   // marathon-lb and Traefik reload after a status update, and the agent sends none until the task has terminated.
-  for (const value of taskIdsOf(stopping)) tellStatus(context, stopping, { task_id: { value }, state: 'TASK_KILLING' });
-  if (isDraining) killLater(context, book, stopping, drainMs);
-  else kill(context, book, stopping);
+  for (const value of taskIdsOf(stopping)) publishStatusUpdate(context, stopping, { task_id: { value }, state: 'TASK_KILLING' });
+  if (isDraining) killAfterDrain(context, appEntry, stopping, drainMs);
+  else killInstanceNow(context, appEntry, stopping);
 }
 
 /**
  * Kills the instance after `drainMs`. Also used after a takeover, because load balancers may not have learned that it
  * is stopping.
  */
-export function killLater(context: Context, book: AppBook, stopping: Instance, drainMs: number): void {
-  context.wake(stopping.id, drainMs, () => kill(context, book, stopping));
+export function killAfterDrain(context: ServicesContext, appEntry: AppEntry, stopping: Instance, drainMs: number): void {
+  context.setInstanceTimer(stopping.id, drainMs, () => killInstanceNow(context, appEntry, stopping));
 }
 
-export function drainMsOf({ app }: AppBook): number {
+export function drainMsOf({ app }: AppEntry): number {
   return app.isDeleting ? 0 : drainSecondsOf(app.spec) * 1000;
 }
 
-export function kill(context: Context, book: AppBook, instance: Instance): void {
-  context.letSleep(instance.id);
+export function killInstanceNow(context: ServicesContext, appEntry: AppEntry, instance: Instance): void {
+  context.cancelInstanceTimer(instance.id);
   // Use the latest record: some containers of a pod may have exited while it drained.
-  orderKills(context, book, book.instances.get(instance.id) ?? instance);
+  queueKills(context, appEntry, appEntry.instances.get(instance.id) ?? instance);
 }
 
 /** Queues a KILL for each live task of the instance. For pods, the agent applies each container's own grace period. */
-export function orderKills(context: Context, book: AppBook, instance: Instance): void {
-  const { spec } = book.appOf(instance.version) ?? book.app;
+export function queueKills(context: ServicesContext, appEntry: AppEntry, instance: Instance): void {
+  const { spec } = appEntry.appOf(instance.version) ?? appEntry.app;
   const own = spec.pod === undefined ? graceSecondsOf(spec) : undefined;
   // A deployment that raises the grace period must not kill the old tasks after the one that was too short.
-  const graceSeconds = own === undefined ? undefined : Math.max(own, book.app.spec.taskKillGracePeriodSeconds ?? 0);
+  const graceSeconds = own === undefined ? undefined : Math.max(own, appEntry.app.spec.taskKillGracePeriodSeconds ?? 0);
   for (const taskId of taskIdsOf(instance))
     context.kills.order({ taskId, agentId: instance.place?.agentId, graceSeconds });
 }
 
 /** Removes an instance from memory and from the store. `condition` is its final Marathon condition. */
-export function forget(context: Context, book: AppBook, instance: Instance, condition: string): void {
-  leaveTask(context, instance);
-  context.books.underWay -= isUnderWay(book.instances.get(instance.id));
-  book.remove(instance);
+export function removeInstance(context: ServicesContext, appEntry: AppEntry, instance: Instance, condition: string): void {
+  cleanUpTask(context, instance);
+  context.books.underWay -= launchingCount(appEntry.instances.get(instance.id));
+  appEntry.remove(instance);
   context.changed.add(instance.appId);
   if (wasStored(instance)) context.outbox.remove({ kind: 'instance', appId: instance.appId, id: instance.id });
-  tellInstance(context, instance, condition);
+  publishInstanceChange(context, instance, condition);
 }
 
 /** Requeues an instance with the next incarnation after its task has terminated. */
-export function waitAgain(context: Context, book: AppBook, instance: Instance, notBefore: number | undefined): void {
+export function requeueInstance(context: ServicesContext, appEntry: AppEntry, instance: Instance, notBefore: number | undefined): void {
   const { id, appId, incarnation, version } = instance;
-  leaveTask(context, instance);
-  book.waits++;
-  const waiting = put(context, book, {
+  cleanUpTask(context, instance);
+  appEntry.waits++;
+  const waiting = put(context, appEntry, {
     id,
     appId,
     incarnation: incarnation + 1,
@@ -193,15 +193,15 @@ export function waitAgain(context: Context, book: AppBook, instance: Instance, n
 }
 
 /** Requeues a failed instance with a launch backoff, because an immediate retry would probably fail too. */
-export function backOff(context: Context, book: AppBook, instance: Instance, spec: AppSpec): void {
+export function requeueWithBackoff(context: ServicesContext, appEntry: AppEntry, instance: Instance, spec: AppSpec): void {
   const { unixMs } = context.now;
-  const waitMs = book.delays.failed(instance.version, spec, instance.place?.launchedAt ?? unixMs, context.now);
-  waitAgain(context, book, instance, unixMs + waitMs);
+  const waitMs = appEntry.delays.failed(instance.version, spec, instance.place?.launchedAt ?? unixMs, context.now);
+  requeueInstance(context, appEntry, instance, unixMs + waitMs);
   context.after(waitMs, () => context.changed.add(instance.appId));
 }
 
-function leaveTask(context: Context, instance: Instance): void {
-  context.letSleep(instance.id);
+function cleanUpTask(context: ServicesContext, instance: Instance): void {
+  context.cancelInstanceTimer(instance.id);
   for (const taskId of taskIdsOf(instance)) context.kills.ended(context, taskId);
   if (instance.place !== undefined)
     context.restingPorts.add(instance.place.agentId, instance.place.ports, context.now.monotonicMs);

@@ -5,11 +5,11 @@
 import type { Instant } from '../../base/clock.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { JobEvent, JobRecord, JobRecordName, JobsView } from '../jobs/protocol.js';
-import type { Demand, PlacedTask } from '../placement/placement.js';
-import type { Context } from './context.js';
-import type { Kill } from './kills.js';
+import type { PlacementDemand, PlacedTask } from '../placement/placement.js';
+import type { ServicesContext } from './context.js';
+import type { KillRequest } from './kills.js';
 import type { ServicesEffect, ServicesEvent, TaskToReconcile } from './protocol.js';
-import type { Reject } from './view.js';
+import type { OfferRejectionCount } from './view.js';
 
 /** Core operations that the job scheduler may use during a call from the core. */
 export interface JobsHost {
@@ -20,7 +20,7 @@ export interface JobsHost {
   put(record: JobRecord): void;
   remove(name: JobRecordName): void;
   /** Queues a KILL, which is retried until the task terminates. It shares the concurrency limit of app kills. */
-  kill(kill: Kill): void;
+  kill(kill: KillRequest): void;
   /** Stops retrying the KILL, because the task has terminated or will never launch. */
   killed(taskId: string): void;
   /** Notifies the core that the set of runs waiting for offers has changed. */
@@ -30,7 +30,7 @@ export interface JobsHost {
   push(effect: Extract<ServicesEffect, { readonly kind: 'job-answer' | 'tell' | 'log' | 'reconcile' }>): void;
 }
 
-export function jobsHostOf(context: Context): JobsHost {
+export function jobsHostOf(context: ServicesContext): JobsHost {
   return {
     get now() {
       return context.now;
@@ -49,7 +49,7 @@ export function jobsHostOf(context: Context): JobsHost {
   };
 }
 
-export interface JobsPart {
+export interface JobSchedulerHooks {
   readonly view: JobsView;
   /** Loads all job and run records. Called before any other method. */
   load(records: readonly JobRecord[], host: JobsHost): void;
@@ -65,11 +65,11 @@ export interface JobsPart {
   /** Handles an ACCEPT that failed or whose outcome is unknown. */
   notAccepted(event: Extract<ServicesEvent, { readonly kind: 'not-accepted' }>, host: JobsHost): void;
   /** Returns the runs that are waiting for an offer. Called in each placement pass. */
-  demands(now: Instant): readonly Demand[];
+  demands(now: Instant): readonly PlacementDemand[];
   /** Records the placement of job tasks. Their ACCEPT is sent after these records are stored. */
   placed(tasks: readonly PlacedTask[], host: JobsHost): void;
   /** Records why offers did not match, by demand id. */
-  rejected(rejects: ReadonlyMap<string, readonly Reject[]>): void;
+  rejected(rejects: ReadonlyMap<string, readonly OfferRejectionCount[]>): void;
   /** Returns the tasks to reconcile after a SUBSCRIBE. */
   tasksToReconcile(): readonly TaskToReconcile[];
   /** Processes due schedules and timers. Called once per step, after its events. */

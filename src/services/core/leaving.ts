@@ -8,22 +8,22 @@
  */
 
 import { graceSecondsOf } from '../spec/app-traits.js';
-import type { AppBook } from './app-book.js';
-import type { Context } from './context.js';
-import { put, stop } from './instances.js';
+import type { AppEntry } from './app-book.js';
+import type { ServicesContext } from './context.js';
+import { put, stopInstance } from './instances.js';
 import type { Instance } from './model.js';
-import type { AgentFacts } from './protocol.js';
+import type { SchedulerAgent } from './protocol.js';
 
-export const LEAVES_WITHIN_MS = 600_000;
+export const MAINTENANCE_LEAD_MS = 600_000;
 /** The agents' default kill grace period, assumed if the app sets none. */
-const USUAL_GRACE_SECONDS = 5;
+const DEFAULT_GRACE_SECONDS = 5;
 const SPARE_MS = 10_000;
 /** Number of instances scanned per step. */
-const UNITS = 1_000;
+const INSTANCES_PER_STEP = 1_000;
 
-export function changeAgents(
-  context: Context,
-  event: { readonly changed: readonly AgentFacts[]; readonly gone: readonly string[]; readonly isWhole: boolean },
+export function applyAgentUpdates(
+  context: ServicesContext,
+  event: { readonly changed: readonly SchedulerAgent[]; readonly gone: readonly string[]; readonly isWhole: boolean },
 ): void {
   const { agents } = context.books;
   const known = event.isWhole ? new Map(agents) : agents;
@@ -32,14 +32,14 @@ export function changeAgents(
     const before = known.get(agent.id);
     const awaySince = agent.isAway === true ? (before?.awaySince ?? context.now.unixMs) : undefined;
     agents.set(agent.id, { ...agent, awaySince });
-    if (before?.unavailableAt !== agent.unavailableAt) foresee(context, agent);
+    if (before?.unavailableAt !== agent.unavailableAt) scheduleDrain(context, agent);
     if (mayHaveBecomeUsable(before, agent)) context.placing.reconsiderOffers();
   }
   for (const id of event.gone) agents.delete(id);
 }
 
 /** An offer can arrive before this update, and is then declined for a reason that no longer holds. */
-function mayHaveBecomeUsable(before: AgentFacts | undefined, after: AgentFacts): boolean {
+function mayHaveBecomeUsable(before: SchedulerAgent | undefined, after: SchedulerAgent): boolean {
   if (after.hasEngine === true && before?.hasEngine !== true) return true;
   if (before?.lacksDockerSemantics === true && after.lacksDockerSemantics !== true) return true;
   if (before?.isDraining === true && !after.isDraining) return true;
@@ -47,8 +47,8 @@ function mayHaveBecomeUsable(before: AgentFacts | undefined, after: AgentFacts):
 }
 
 /** Schedules the drain of an agent whose next maintenance window has changed. */
-function foresee(context: Context, { id, unavailableAt }: AgentFacts): void {
-  const leftMs = unavailableAt === undefined ? 0 : unavailableAt - LEAVES_WITHIN_MS - context.now.unixMs;
+function scheduleDrain(context: ServicesContext, { id, unavailableAt }: SchedulerAgent): void {
+  const leftMs = unavailableAt === undefined ? 0 : unavailableAt - MAINTENANCE_LEAD_MS - context.now.unixMs;
   if (leftMs <= 0) markAll(context, id);
   else
     context.after(leftMs, () => {
@@ -57,20 +57,20 @@ function foresee(context: Context, { id, unavailableAt }: AgentFacts): void {
 }
 
 /** Starts a scan that marks the agent's instances. One scan covers all agents that change in the meantime. */
-function markAll(context: Context, agentId: string): void {
+function markAll(context: ServicesContext, agentId: string): void {
   context.leavingAgents.add(agentId);
   context.works.begin('leaving', mark(context));
 }
 
-function* mark(context: Context): Generator<void, void> {
+function* mark(context: ServicesContext): Generator<void, void> {
   const { books, leavingAgents } = context;
   const agentIds = new Set(leavingAgents);
   let seen = 0;
   for (const appId of books.apps.keys()) {
-    const book = books.book(appId);
-    for (const instance of book?.instances.values() ?? []) {
-      if (book !== undefined && agentIds.has(instance.place?.agentId ?? '')) markOne(context, book, instance);
-      if (++seen % UNITS === 0) yield;
+    const appEntry = books.book(appId);
+    for (const instance of appEntry?.instances.values() ?? []) {
+      if (appEntry !== undefined && agentIds.has(instance.place?.agentId ?? '')) markForMaintenance(context, appEntry, instance);
+      if (++seen % INSTANCES_PER_STEP === 0) yield;
     }
   }
   for (const id of agentIds) leavingAgents.delete(id);
@@ -80,18 +80,18 @@ function* mark(context: Context): Generator<void, void> {
  * Updates an instance's `leavingAt` and schedules its forced stop. Also covers instances placed before the maintenance
  * was known.
  */
-export function markOne(context: Context, book: AppBook, instance: Instance): void {
+export function markForMaintenance(context: ServicesContext, appEntry: AppEntry, instance: Instance): void {
   const { now, books } = context;
   const at = books.agents.get(instance.place?.agentId ?? '')?.unavailableAt;
-  const leavingAt = at !== undefined && at - LEAVES_WITHIN_MS <= now.unixMs ? at : undefined;
+  const leavingAt = at !== undefined && at - MAINTENANCE_LEAD_MS <= now.unixMs ? at : undefined;
   if (instance.leavingAt === leavingAt) return;
-  put(context, book, { ...instance, leavingAt });
+  put(context, appEntry, { ...instance, leavingAt });
   if (leavingAt === undefined || leavingAt <= now.unixMs) return;
-  book.losses++;
-  const graceSeconds = graceSecondsOf((book.appOf(instance.version) ?? book.app).spec) ?? USUAL_GRACE_SECONDS;
+  appEntry.losses++;
+  const graceSeconds = graceSecondsOf((appEntry.appOf(instance.version) ?? appEntry.app).spec) ?? DEFAULT_GRACE_SECONDS;
   context.after(leavingAt - graceSeconds * 1000 - SPARE_MS - now.unixMs, () => {
-    const current = book.instances.get(instance.id);
+    const current = appEntry.instances.get(instance.id);
     if (current?.incarnation === instance.incarnation && current.leavingAt === leavingAt)
-      stop(context, book, { ...current, isRetired: true }, 0);
+      stopInstance(context, appEntry, { ...current, isRetired: true }, 0);
   });
 }

@@ -58,7 +58,7 @@ export interface ArchiveEntry {
   readonly group?: Group | undefined;
 }
 
-export type Phase =
+export type InstancePhase =
   /** Waiting for an offer; it has no task yet. */
   | 'waiting'
   /** Assigned to an agent and stored; the launch is in flight. */
@@ -78,7 +78,7 @@ export interface Instance {
   readonly incarnation: number;
   /** The configuration (`lastConfigChangeAt`) that the task runs, or will run if the instance is waiting. */
   readonly version: string;
-  readonly phase: Phase;
+  readonly phase: InstancePhase;
   readonly phaseSince: number;
   /** Earliest relaunch time after an unexpected exit, in Unix ms. */
   readonly notBefore?: number | undefined;
@@ -86,16 +86,16 @@ export interface Instance {
   readonly isReplacement?: boolean | undefined;
   /** True while it stops because it is no longer wanted. The replacement of any other stopping instance waits for the task to end. */
   readonly isRetired?: boolean | undefined;
-  readonly place?: Place | undefined;
+  readonly place?: InstancePlacement | undefined;
   /** Last known task status. For a pod, it is the aggregate of all containers. */
-  readonly task?: TaskFacts | undefined;
+  readonly task?: TaskStatusDetails | undefined;
   /** Pods only: the status of each container that has reported one. */
-  readonly containers?: readonly ContainerFacts[] | undefined;
+  readonly containers?: readonly ContainerStatusDetails[] | undefined;
   /**
    * Pods only: containers that have terminated while others still run. Stored, because an acknowledged terminal update
    * is never resent.
    */
-  readonly ends?: readonly ContainerEnd[] | undefined;
+  readonly ends?: readonly ContainerTermination[] | undefined;
   /** One result per health check, in definition order. */
   readonly health: readonly HealthResult[];
   readonly isHealthy?: boolean | undefined;
@@ -109,7 +109,7 @@ export interface Instance {
 }
 
 /** The agent, ports and volumes assigned to an instance. Stored before its task is launched. */
-export interface Place {
+export interface InstancePlacement {
   readonly agentId: string;
   readonly host: string;
   /** Region of the agent's fault domain, as Marathon reports it. */
@@ -164,14 +164,14 @@ export interface Reservation {
   readonly cpus?: number | undefined;
   /** Incarnation and placement of the last task that used the reservation. */
   readonly incarnation: number;
-  readonly place: Place;
+  readonly place: InstancePlacement;
   /** Error message of the failed RESERVE or CREATE. */
   readonly reason?: string | undefined;
   /** When the record of a failed or released reservation expires, in Unix ms. */
   readonly until?: number | undefined;
 }
 
-export interface TaskFacts {
+export interface TaskStatusDetails {
   readonly state: TaskState;
   readonly stagedAt?: number | undefined;
   readonly startedAt?: number | undefined;
@@ -183,13 +183,13 @@ export interface TaskFacts {
   readonly checkResult?: Readonly<Record<string, unknown>> | undefined;
 }
 
-export interface ContainerFacts extends TaskFacts {
+export interface ContainerStatusDetails extends TaskStatusDetails {
   readonly name: string;
   readonly reason?: TaskStatus_Reason | undefined;
   readonly isHealthy?: boolean | undefined;
 }
 
-export interface ContainerEnd extends Pick<ContainerFacts, 'name' | 'state' | 'reason' | 'message'> {
+export interface ContainerTermination extends Pick<ContainerStatusDetails, 'name' | 'state' | 'reason' | 'message'> {
   readonly killedAfterGraceSeconds?: number | undefined;
   readonly at: number;
 }
@@ -279,23 +279,23 @@ export interface OriginalGroup {
   readonly isDeleted: boolean;
 }
 
-type Named = Pick<Instance, 'id' | 'incarnation' | 'place' | 'ends'>;
+type TaskIdentity = Pick<Instance, 'id' | 'incarnation' | 'place' | 'ends'>;
 
 /**
  * Returns the task id in Marathon's format, "shop_web.instance-UUID._app.2". For a placed pod, returns that of its
  * first container.
  */
-export function taskIdOf({ id, incarnation, place }: Named): string {
+export function taskIdOf({ id, incarnation, place }: TaskIdentity): string {
   return containerTaskIdOf({ instanceId: id, incarnation }, place?.containers?.[0]);
 }
 
 /** Returns the names of a pod's containers that have not terminated. */
-export function liveContainersOf({ ends = [], place }: Named): readonly string[] {
+export function liveContainersOf({ ends = [], place }: TaskIdentity): readonly string[] {
   return (place?.containers ?? []).filter((name) => !ends.some((end) => end.name === name));
 }
 
 /** Returns the ids of the tasks that may still be running: one for an app, one per live container for a pod. */
-export function taskIdsOf(instance: Named): readonly string[] {
+export function taskIdsOf(instance: TaskIdentity): readonly string[] {
   if (instance.place?.containers === undefined) return [taskIdOf(instance)];
   const name = { instanceId: instance.id, incarnation: instance.incarnation };
   return liveContainersOf(instance).map((container) => containerTaskIdOf(name, container));

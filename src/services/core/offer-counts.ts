@@ -1,15 +1,15 @@
 /** Offer matching statistics of one app since this process became the scheduler, for `/v2/queue` and `why app`. */
-import type { Reject, UnusedOffer, Wait } from './view.js';
+import type { OfferRejectionCount, UnusedOffer, LaunchQueueStatus } from './view.js';
 
 export class OfferCounts {
   lastUnused: readonly UnusedOffer[] = [];
-  #offers: Wait['offers'] = { processed: 0, unused: 0, rejects: [] };
+  #offers: LaunchQueueStatus['offers'] = { processed: 0, unused: 0, rejects: [] };
 
-  get now(): Wait['offers'] {
+  get now(): LaunchQueueStatus['offers'] {
     return this.#offers;
   }
 
-  passed(processed: number, used: number, rejects: readonly Reject[], at: number): void {
+  recordPass(processed: number, used: number, rejects: readonly OfferRejectionCount[], at: number): void {
     const unused = processed - used;
     this.#offers = {
       processed: this.#offers.processed + processed,

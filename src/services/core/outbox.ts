@@ -3,7 +3,7 @@
  * final value.
  */
 import type { RecordName, ServicesEffect, StoredRecord } from './protocol.js';
-import { nameOf } from './record-name.js';
+import { recordNameOf } from './record-name.js';
 
 type Persist = Extract<ServicesEffect, { type: 'persist' }>;
 
@@ -38,7 +38,7 @@ export class Outbox {
 function keyOf(record: StoredRecord): string {
   if (record.kind === 'framework') return record.kind;
   if (record.kind === 'instance') return keyOfName({ kind: record.kind, id: record.instance.id });
-  return keyOfName(nameOf(record));
+  return keyOfName(recordNameOf(record));
 }
 
 function keyOfName({ id, kind }: Pick<RecordName, 'id' | 'kind'>): string {

@@ -7,48 +7,48 @@
 
 import type * as mesos from '../../wire/gen/mesos.js';
 import { fitIntoAccept } from '../placement/accept-size.js';
-import type { Demand, PassResult, PlacedTask } from '../placement/placement.js';
-import type { Context } from './context.js';
-import { demandsOf, wishOf } from './demand.js';
+import type { PlacementDemand, PlacementResult, PlacedTask } from '../placement/placement.js';
+import type { ServicesContext } from './context.js';
+import { appDemandsOf, roleDemandOf } from './demand.js';
 import { appIdOf, parseTaskId } from './instance-id.js';
-import { placeIn } from './instances.js';
+import { markInstancePlaced } from './instances.js';
 import { taskIdOf } from './model.js';
-import { reserveFor } from './reservations.js';
-import { RoleDemand, type Wish } from './role-demand.js';
+import { recordReservation } from './reservations.js';
+import { RoleDemandTracker, type OfferDemand } from './role-demand.js';
 import { SpreadWaits } from './spread-waits.js';
 
 /** Maximum number of placement slices, and of accepted tasks, per core step. */
-const UNITS_OF_A_STEP = 50;
-const TASKS_OF_A_STEP = 100;
+const SLICES_PER_STEP = 50;
+const TASKS_PER_STEP = 100;
 /** Maximum number of concurrent launches (between ACCEPT and TASK_RUNNING). */
-const MOST_UNDER_WAY = 1_000;
+const MAX_CONCURRENT_LAUNCHES = 1_000;
 /** Throttled matching resumes when the launches in flight have dropped to this fraction. */
-const ENOUGH_ROOM = 0.75;
+const RESUME_FRACTION = 0.75;
 /**
  * Lower limit of the per-app cap on waiting instances in one pass. The cap exists because the launch limit would hold
  * back the rest anyway.
  */
-const LEAST_OF_EACH = 10;
+const MIN_INSTANCES_PER_APP = 10;
 const REFUSE_SECONDS = 120;
 /** How long an offer that was neither accepted nor declined is held for new demand. */
-const KEEP_MS = 5_000;
+const OFFER_HOLD_MS = 5_000;
 /** Maximum number of unused offers held while REVIVE is rate-limited. */
-const MOST_SPARE = 200;
+const MAX_SPARE_OFFERS = 200;
 /** Keys under which jobs and volume cleanup register their demand, next to app ids. */
 const JOBS = 'jobs';
 const VOLUMES = 'volumes';
 
-const NOTHING: Wish = { roles: [], key: '' };
+const NO_DEMAND: OfferDemand = { roles: [], key: '' };
 
-interface Held {
+interface HeldOffer {
   readonly offer: mesos.Offer;
   /** When the offer is declined, in monotonic ms. */
   readonly until: number;
 }
 
 interface Pass {
-  readonly work: Iterator<undefined, PassResult>;
-  readonly demands: readonly Demand[];
+  readonly work: Iterator<undefined, PlacementResult>;
+  readonly demands: readonly PlacementDemand[];
   /** Number of offers in the pass. */
   readonly compared: number;
   /** Offers that remain to be accepted. Set once matching has finished. */
@@ -57,24 +57,24 @@ interface Pass {
   isHeldBack?: boolean;
 }
 
-export class Placing {
+export class OfferManager {
   /** Outstanding offers by id, in order of arrival. */
-  readonly #held = new Map<string, Held>();
+  readonly #held = new Map<string, HeldOffer>();
   /** Ids of held offers that have not been matched against the current demand. */
   #fresh = new Set<string>();
-  readonly #demand = new RoleDemand();
+  readonly #demand = new RoleDemandTracker();
   readonly #appSpreads = new SpreadWaits();
   readonly #runSpreads = new SpreadWaits();
   #pass: Pass | undefined;
   /** Number of launches in flight when matching was throttled; 0 if it is not throttled. */
-  #keptAt = 0;
-  #wishes = 0;
+  #throttledAt = 0;
+  #demandSequence = 0;
   /** True if all held offers must be matched again. */
-  #hasNewcomers = false;
+  #hasNewDemand = false;
 
-  offered(context: Context, offers: readonly mesos.Offer[]): void {
+  offered(context: ServicesContext, offers: readonly mesos.Offer[]): void {
     for (const offer of offers) {
-      this.#held.set(offer.id.value, { offer, until: context.now.monotonicMs + KEEP_MS });
+      this.#held.set(offer.id.value, { offer, until: context.now.monotonicMs + OFFER_HOLD_MS });
       this.#fresh.add(offer.id.value);
     }
   }
@@ -94,41 +94,41 @@ export class Placing {
   /**
    * Updates an app's demand after its instances or definition changed. New demand is matched against all held offers.
    */
-  appChanged(context: Context, appId: string): void {
-    const book = context.books.book(appId);
-    const wish = book === undefined ? NOTHING : wishOf(book, context.now.monotonicMs);
-    if (wish.roles.length === 0) this.#appSpreads.reset(context, appId);
-    this.#changed(appId, wish);
+  appChanged(context: ServicesContext, appId: string): void {
+    const appEntry = context.books.book(appId);
+    const roleDemand = appEntry === undefined ? NO_DEMAND : roleDemandOf(appEntry, context.now.monotonicMs);
+    if (roleDemand.roles.length === 0) this.#appSpreads.reset(context, appId);
+    this.#changed(appId, roleDemand);
   }
 
   /** Compares the held offers again and requests those that were declined, because the reason for declining them may be gone. */
   reconsiderOffers(roles: Iterable<string> = this.#demand.roles): void {
-    this.#hasNewcomers = true;
-    this.#demand.starve(roles);
+    this.#hasNewDemand = true;
+    this.#demand.requestRevive(roles);
   }
 
-  jobsChanged(context: Context): void {
+  jobsChanged(context: ServicesContext): void {
     const demands = context.options.jobs?.demands(context.now) ?? [];
     const roles = new Set(demands.map(({ spec }) => spec.role));
     this.#runSpreads.retain(context, demands);
-    this.#changed(JOBS, { roles: [...roles], key: String(++this.#wishes) });
+    this.#changed(JOBS, { roles: [...roles], key: String(++this.#demandSequence) });
   }
 
   /** Requests offers for the roles of reservations that must be freed or located. */
   volumesChanged(roles: readonly string[]): void {
-    this.#changed(VOLUMES, { roles, key: String(++this.#wishes) });
+    this.#changed(VOLUMES, { roles, key: String(++this.#demandSequence) });
   }
 
-  #changed(who: string, wish: Wish): void {
-    if (this.#demand.wants(who, wish)) this.#hasNewcomers = true;
+  #changed(requester: string, roleDemand: OfferDemand): void {
+    if (this.#demand.setDemand(requester, roleDemand)) this.#hasNewDemand = true;
   }
 
   /** Runs one slice of a placement pass. Returns whether more work remains. */
-  run(context: Context): boolean {
+  run(context: ServicesContext): boolean {
     if (!context.books.framework.isConnected) return false;
-    this.#lookForRoom(underWayOf(context));
-    if (this.#hasNewcomers) this.#fresh = new Set(this.#held.keys());
-    this.#hasNewcomers = false;
+    this.#updateThrottle(countLaunching(context));
+    if (this.#hasNewDemand) this.#fresh = new Set(this.#held.keys());
+    this.#hasNewDemand = false;
     if (this.#pass === undefined && this.#demand.isEmpty) this.#spareOrDecline(context, [...this.#held.keys()]);
     else if (this.#pass !== undefined || (this.#fresh.size > 0 && !this.#isFull)) this.#compare(context);
     if (this.#pass !== undefined || (this.#fresh.size > 0 && !this.#isFull)) return true;
@@ -139,28 +139,28 @@ export class Placing {
   }
 
   /** Resumes throttled matching once many launches have completed, rather than after each one. */
-  #lookForRoom(underWay: number): void {
-    if (underWay >= MOST_UNDER_WAY) this.#keptAt = underWay;
-    if (this.#keptAt === 0 || underWay > this.#keptAt * ENOUGH_ROOM) return;
-    this.#keptAt = 0;
+  #updateThrottle(underWay: number): void {
+    if (underWay >= MAX_CONCURRENT_LAUNCHES) this.#throttledAt = underWay;
+    if (this.#throttledAt === 0 || underWay > this.#throttledAt * RESUME_FRACTION) return;
+    this.#throttledAt = 0;
     this.reconsiderOffers();
   }
 
   get #isFull(): boolean {
-    return this.#keptAt >= MOST_UNDER_WAY;
+    return this.#throttledAt >= MAX_CONCURRENT_LAUNCHES;
   }
 
-  #compare(context: Context): void {
+  #compare(context: ServicesContext): void {
     const pass = this.#pass ?? this.#begin(context);
     this.#pass = pass;
-    for (let units = 0; pass.accepting === undefined && units < UNITS_OF_A_STEP; units++) {
+    for (let units = 0; pass.accepting === undefined && units < SLICES_PER_STEP; units++) {
       const { done, value } = pass.work.next();
       if (done === true) this.#finish(context, pass, value);
     }
     if (pass.accepting !== undefined) this.#acceptSome(context, pass, pass.accepting);
   }
 
-  #begin(context: Context): Pass {
+  #begin(context: ServicesContext): Pass {
     const { books, options, now, restingPorts } = context;
     const demands = this.#demands(context);
     const offers = Array.from(this.#fresh).flatMap((id) => this.#held.get(id)?.offer ?? []);
@@ -172,22 +172,22 @@ export class Placing {
       random: options.random,
       at: now.unixMs,
       isRestingPort: (agentId, port) => restingPorts.has(agentId, port),
-      underWay: underWayOf(context),
-      mostUnderWay: MOST_UNDER_WAY,
+      underWay: countLaunching(context),
+      mostUnderWay: MAX_CONCURRENT_LAUNCHES,
       region: books.region,
       reserver: { frameworkId: books.framework.id ?? '', principal: books.principal },
     });
     return { work, demands, compared: offers.length };
   }
 
-  #finish(context: Context, pass: Pass, result: PassResult): void {
+  #finish(context: ServicesContext, pass: Pass, result: PlacementResult): void {
     pass.accepting = [...groupBy(result.placed, ({ offerId }) => offerId)];
     pass.isHeldBack = new Set(result.placed.map(({ offerId }) => offerId)).size + result.unused.length < pass.compared;
     if (result.placed.length === 0) this.#decline(context, result.unused);
     else {
       this.#spareOrDecline(context, result.unused);
       // The remainders of accepted offers return to the master, and waiting instances may still fit them.
-      this.#demand.starve(pass.demands.map(({ spec }) => spec.role));
+      this.#demand.requestRevive(pass.demands.map(({ spec }) => spec.role));
     }
     countOffers(context, pass, result);
     for (const { id, spec } of pass.demands) {
@@ -201,11 +201,11 @@ export class Placing {
   /**
    * Accepts the next batch of offers. Skips offers that were rescinded and tasks that were cancelled during the pass.
    */
-  #acceptSome(context: Context, pass: Pass, accepting: NonNullable<Pass['accepting']>): void {
+  #acceptSome(context: ServicesContext, pass: Pass, accepting: NonNullable<Pass['accepting']>): void {
     let tasks = 0;
     let offers = 0;
     for (const [offerId, placed] of accepting) {
-      if (tasks >= TASKS_OF_A_STEP) break;
+      if (tasks >= TASKS_PER_STEP) break;
       const wanted = this.#held.has(offerId) ? placed.filter((task) => isStillWanted(context, task)) : [];
       if (wanted.length > 0) this.#accept(context, offerId, fitIntoAccept(wanted));
       tasks += placed.length;
@@ -214,17 +214,17 @@ export class Placing {
     pass.accepting = accepting.slice(offers);
     if (pass.accepting.length > 0) return;
     this.#pass = undefined;
-    if (pass.isHeldBack === true) this.#keptAt = underWayOf(context);
+    if (pass.isHeldBack === true) this.#throttledAt = countLaunching(context);
   }
 
-  #demands({ books, options, now }: Context): readonly Demand[] {
-    const demands: Demand[] = [];
-    const most = Math.max(LEAST_OF_EACH, Math.ceil((2 * MOST_UNDER_WAY) / this.#demand.count));
+  #demands({ books, options, now }: ServicesContext): readonly PlacementDemand[] {
+    const demands: PlacementDemand[] = [];
+    const most = Math.max(MIN_INSTANCES_PER_APP, Math.ceil((2 * MAX_CONCURRENT_LAUNCHES) / this.#demand.count));
     const wanted = { books, monotonicMs: now.monotonicMs, most };
-    for (const who of this.#demand.waiting) {
-      const book = books.book(who);
-      const spreadOver = this.#appSpreads.candidatesOf(who);
-      if (book !== undefined) demands.push(...demandsOf(book, { ...wanted, spreadOver }));
+    for (const requester of this.#demand.waiting) {
+      const appEntry = books.book(requester);
+      const spreadOver = this.#appSpreads.candidatesOf(requester);
+      if (appEntry !== undefined) demands.push(...appDemandsOf(appEntry, { ...wanted, spreadOver }));
     }
     for (const demand of options.jobs?.demands(now) ?? []) {
       const spreadOver = this.#runSpreads.candidatesOf(demand.id);
@@ -233,16 +233,16 @@ export class Placing {
     return demands;
   }
 
-  #accept(context: Context, offerId: string, tasks: readonly PlacedTask[]): void {
+  #accept(context: ServicesContext, offerId: string, tasks: readonly PlacedTask[]): void {
     const { books, options, outbox } = context;
     this.#held.delete(offerId);
     const ofJobs: PlacedTask[] = [];
     for (const placed of tasks) {
-      const book = books.book(appIdOf(placed.instanceId));
-      const instance = book?.instances.get(placed.instanceId);
-      if (book === undefined || instance === undefined) ofJobs.push(placed);
-      else placeIn(context, book, instance, placed.place);
-      if (instance !== undefined && placed.place.volumes !== undefined) reserveFor(context, instance, placed.place);
+      const appEntry = books.book(appIdOf(placed.instanceId));
+      const instance = appEntry?.instances.get(placed.instanceId);
+      if (appEntry === undefined || instance === undefined) ofJobs.push(placed);
+      else markInstancePlaced(context, appEntry, instance, placed.place);
+      if (instance !== undefined && placed.place.volumes !== undefined) recordReservation(context, instance, placed.place);
     }
     if (ofJobs.length > 0) options.jobs?.placed(ofJobs, context.jobsHost);
     const taskIds = tasks.flatMap(({ group, task }) => group?.task_group.tasks ?? [task]).map((it) => it.task_id.value);
@@ -253,14 +253,14 @@ export class Placing {
    * Holds unused offers until the next REVIVE is allowed, and declines the rest. Otherwise a rolling update would wait
    * a second for each instance.
    */
-  #spareOrDecline(context: Context, offerIds: readonly string[]): void {
+  #spareOrDecline(context: ServicesContext, offerIds: readonly string[]): void {
     const others: string[] = [];
     let spare = 0;
     for (const id of offerIds) {
       const held = this.#held.get(id);
       if (held === undefined) continue;
       const until = Math.min(held.until, this.#demand.nextReviveMs(context, held.offer.allocation_info?.role ?? '*'));
-      if (until <= context.now.monotonicMs || spare++ >= MOST_SPARE) others.push(id);
+      if (until <= context.now.monotonicMs || spare++ >= MAX_SPARE_OFFERS) others.push(id);
       else {
         this.#held.set(id, { ...held, until });
         this.#fresh.delete(id);
@@ -269,7 +269,7 @@ export class Placing {
     this.#decline(context, others);
   }
 
-  #declineOld(context: Context): void {
+  #declineOld(context: ServicesContext): void {
     const old: string[] = [];
     for (const [id, { until }] of this.#held) {
       if (until > context.now.monotonicMs) {
@@ -279,10 +279,10 @@ export class Placing {
       old.push(id);
     }
     this.#decline(context, old);
-    if (old.length > 0) this.#demand.starve(this.#demand.roles);
+    if (old.length > 0) this.#demand.requestRevive(this.#demand.roles);
   }
 
-  #decline(context: Context, offerIds: readonly string[]): void {
+  #decline(context: ServicesContext, offerIds: readonly string[]): void {
     const left = offerIds.filter((id) => this.#held.delete(id));
     for (const id of left) this.#fresh.delete(id);
     if (left.length > 0)
@@ -304,11 +304,11 @@ function launchesOf(tasks: readonly PlacedTask[]): mesos.Offer_Operation[] {
   ];
 }
 
-function underWayOf({ books, options }: Context): number {
+function countLaunching({ books, options }: ServicesContext): number {
   return books.underWay + (options.jobs?.underWay ?? 0);
 }
 
-function isStillWanted({ books, options }: Context, { instanceId, taskId, version }: PlacedTask): boolean {
+function isStillWanted({ books, options }: ServicesContext, { instanceId, taskId, version }: PlacedTask): boolean {
   if (parseTaskId(taskId) === undefined) return options.jobs?.isWaiting(taskId) === true;
   const instance = books.instance(instanceId);
   return (
@@ -316,14 +316,14 @@ function isStillWanted({ books, options }: Context, { instanceId, taskId, versio
   );
 }
 
-function countOffers({ books, options, now }: Context, { demands, compared }: Pass, result: PassResult): void {
+function countOffers({ books, options, now }: ServicesContext, { demands, compared }: Pass, result: PlacementResult): void {
   const used = new Map<string, Set<string>>();
   for (const [id, tasks] of groupBy(result.placed, ({ demandId }) => demandId))
     used.set(id, new Set(tasks.map(({ offerId }) => offerId)));
   for (const { id } of demands) {
     const counts = books.book(id)?.offers;
     if (counts === undefined) continue;
-    counts.passed(compared, used.get(id)?.size ?? 0, result.rejects.get(id) ?? [], now.unixMs);
+    counts.recordPass(compared, used.get(id)?.size ?? 0, result.rejects.get(id) ?? [], now.unixMs);
     counts.lastUnused = result.examples?.get(id) ?? [];
   }
   options.jobs?.rejected(result.rejects);

@@ -3,17 +3,17 @@
  * check until that passes.
  */
 import type { AppSpec, HealthCheck } from '../spec/app-spec.js';
-import type { AppBook } from './app-book.js';
+import type { AppEntry } from './app-book.js';
 import { agentCheckIndexOf, checkTargetOf, hasSchedulerProtocol } from './check-targets.js';
-import type { Context } from './context.js';
+import type { ServicesContext } from './context.js';
 import type { Instance } from './model.js';
 import type { ProbeTarget } from './protocol.js';
 import { preferredAddressOf, routableAddressesOf } from './task-addresses.js';
 
 type Check = ProbeTarget['checks'][number];
 
-export function beginProbes(context: Context, book: AppBook, instance: Instance): void {
-  const checks = checksOf(book, instance);
+export function beginProbes(context: ServicesContext, appEntry: AppEntry, instance: Instance): void {
+  const checks = checksOf(appEntry, instance);
   if (checks.length === 0) {
     endProbes(context, instance);
     return;
@@ -26,13 +26,13 @@ export function beginProbes(context: Context, book: AppBook, instance: Instance)
   });
 }
 
-export function endProbes({ books, outbox }: Context, { id, incarnation }: Instance): void {
+export function endProbes({ books, outbox }: ServicesContext, { id, incarnation }: Instance): void {
   if (!books.probed.end(id)) return;
   outbox.push({ type: 'now', kind: 'probe', target: { instanceId: id, incarnation, checks: [] } });
 }
 
-function checksOf(book: AppBook, instance: Instance): readonly Check[] {
-  const spec = book.appOf(instance.version)?.spec;
+function checksOf(appEntry: AppEntry, instance: Instance): readonly Check[] {
+  const spec = appEntry.appOf(instance.version)?.spec;
   if (spec === undefined) return [];
   const agentCheck = agentCheckIndexOf(spec, instance.place);
   const health = spec.healthChecks.flatMap((how, check): Check[] => {

@@ -4,13 +4,13 @@
  */
 import { formatCounted } from '../../base/text/format.js';
 import type { Job, Run } from '../jobs/protocol.js';
-import { isOver } from '../jobs/run.js';
-import { whyWaiting } from '../jobs/why-waiting.js';
+import { isRunFinished } from '../jobs/run.js';
+import { describeOfferRejections } from '../jobs/why-waiting.js';
 import { isAgentAway, isStateUnknown } from './absent-agents.js';
 import { failedCheckOf } from './failed-check.js';
 import type { App, Instance, Rollout } from './model.js';
-import { hasEnded } from './rollouts.js';
-import type { SeenReservation, ServicesView, Wait } from './view.js';
+import { hasRolloutEnded } from './rollouts.js';
+import type { ReservationStatus, ServicesView, LaunchQueueStatus } from './view.js';
 
 /** The first state that applies. `outdated`: instances run an earlier definition, and no deployment replaces them. */
 export type AppState =
@@ -95,7 +95,7 @@ interface AppSnapshot {
   readonly ready: readonly Instance[];
   readonly outdated: number;
   readonly rollout: Rollout | undefined;
-  readonly wait: Wait | undefined;
+  readonly wait: LaunchQueueStatus | undefined;
 }
 
 /** `isInDeployment`: a deployment lists the app, even if the app's own step is finished. */
@@ -119,7 +119,7 @@ function isAbandoned(rollout: Rollout | undefined): boolean {
 }
 
 function isActive(rollout: Rollout | undefined): boolean {
-  return rollout !== undefined && !hasEnded(rollout) && !isAbandoned(rollout);
+  return rollout !== undefined && !hasRolloutEnded(rollout) && !isAbandoned(rollout);
 }
 
 function isOutdated({ phase, version }: Instance, { lastConfigChangeAt }: App): boolean {
@@ -169,7 +169,7 @@ function isShortageExpected({ app, live, now, ready, rollout, view, wait }: AppS
   return failure === undefined || failure.at < rollout.progressAt;
 }
 
-const OBSTACLES: Readonly<Record<NonNullable<SeenReservation['obstacle']>, string>> = {
+const OBSTACLES: Readonly<Record<NonNullable<ReservationStatus['obstacle']>, string>> = {
   absent: 'is not in the cluster',
   away: 'is unreachable',
   draining: 'is drained or deactivated',
@@ -192,8 +192,8 @@ function causeOfShortage(snapshot: AppSnapshot): string | undefined {
   return failedCheckText(live) ?? recentFailureText(snapshot);
 }
 
-function placementText({ offers }: Wait): string {
-  return whyWaiting(offers.rejects) ?? 'no agent has offered resources for it';
+function placementText({ offers }: LaunchQueueStatus): string {
+  return describeOfferRejections(offers.rejects) ?? 'no agent has offered resources for it';
 }
 
 function failedCheckText(live: readonly Instance[]): string | undefined {
@@ -259,20 +259,20 @@ const FAILED_RUNS: Readonly<Partial<Record<Run['state'], string>>> = {
  * an active schedule may never run again, so its failure is listed for an hour.
  */
 export function jobProblemOf({ spec }: Job, runs: readonly Run[], now: number): ServiceProblem | undefined {
-  const last = runs.find((run) => isOver(run) && run.state !== 'skipped');
+  const last = runs.find((run) => isRunFinished(run) && run.state !== 'skipped');
   const summary = last && FAILED_RUNS[last.state];
   if (last !== undefined && summary !== undefined) {
     const since = last.endedAt ?? last.dueAt;
     if (spec.schedules.some(({ enabled }) => enabled) || now - since < RECENT_OUTCOME_MS)
       return toProblem('job', spec.id, { code: 'run-failed', summary, cause: last.message, since });
   }
-  const live = runs.filter((run) => !isOver(run));
+  const live = runs.filter((run) => !isRunFinished(run));
   const unplaced = live.find((run) => run.state === 'waiting' && now - startOfWait(run) >= PLACEMENT_GRACE_MS);
   if (unplaced !== undefined) {
     const since = startOfWait(unplaced);
     return toProblem('job', spec.id, { code: 'unplaced', summary: 'has a run waiting for an agent', since });
   }
-  const newest = runs.find(isOver);
+  const newest = runs.find(isRunFinished);
   if (live.length === 0 || newest?.state !== 'skipped') return undefined;
   const cause = 'an earlier run has not ended';
   return toProblem('job', spec.id, { code: 'run-skipped', summary: 'skipped a run', cause, since: newest.dueAt });

@@ -84,16 +84,16 @@ export type ServicesEvent =
     }
   | {
       readonly kind: 'agents';
-      readonly changed: readonly AgentFacts[];
+      readonly changed: readonly SchedulerAgent[];
       readonly gone: readonly string[];
       readonly isWhole: boolean;
     }
   | { readonly kind: 'probed'; readonly results: readonly ProbeResult[] }
-  | { readonly kind: 'request'; readonly id: number; readonly change: Change; readonly by: ChangeNote }
+  | { readonly kind: 'request'; readonly id: number; readonly change: ServicesChange; readonly by: ChangeNote }
   | JobEvent
   | { readonly kind: 'tick' };
 
-export interface AgentFacts {
+export interface SchedulerAgent {
   readonly id: string;
   readonly host: string;
   readonly isDraining: boolean;
@@ -141,7 +141,7 @@ export interface AppChange {
 
 export type GroupChange = Omit<Group, 'version'> | { readonly id: string; readonly isGone: true };
 
-export type Change =
+export type ServicesChange =
   /** Changes apps and groups in one deployment. */
   | {
       readonly type: 'apps';
@@ -170,7 +170,7 @@ export type Change =
   | { readonly type: 'reset-delay'; readonly appId: string }
   | { readonly type: 'rollout'; readonly appId: string; readonly action: 'promote' | 'pause' | 'resume' | 'abort' };
 
-export type Answer =
+export type AppChangeResult =
   | { readonly type: 'deployed'; readonly deploymentId: string; readonly version: string }
   | { readonly type: 'done' }
   /** The result of a dry run. */
@@ -204,8 +204,8 @@ export type ServicesEffect =
   /** Acknowledges a status update once its effects are stored. */
   | { readonly type: 'afterPersist'; readonly kind: 'acknowledge'; readonly status: mesos.TaskStatus }
   | { readonly type: 'afterPersist'; readonly kind: 'acknowledge-operation'; readonly status: mesos.OperationStatus }
-  | { readonly type: 'afterPersist'; readonly kind: 'answer'; readonly id: number; readonly answer: Answer }
-  | { readonly type: 'afterPersist'; readonly kind: 'tell'; readonly event: Told }
+  | { readonly type: 'afterPersist'; readonly kind: 'answer'; readonly id: number; readonly answer: AppChangeResult }
+  | { readonly type: 'afterPersist'; readonly kind: 'tell'; readonly event: PublishedEvent }
   | {
       readonly type: 'now';
       readonly kind: 'decline';
@@ -262,7 +262,7 @@ export interface ProbeTarget {
  * An event for the event streams: a Marathon event, with `eventType` and `timestamp` in its format, or a mesoctl event
  * (`isOurs`).
  */
-export interface Told {
+export interface PublishedEvent {
   readonly isOurs: boolean;
   readonly type: string;
   readonly at: number;

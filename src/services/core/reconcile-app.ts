@@ -8,26 +8,26 @@
 
 import type { AppSpec } from '../spec/app-spec.js';
 import { hasPersistentVolumes } from '../spec/app-traits.js';
-import { type Census, countLive, type Standing, type Standings } from './census.js';
+import { type InstanceIndex, countLive, type InstanceStatus, type InstancesByStatus } from './census.js';
 import type { App, Instance, Rollout } from './model.js';
 import { countRestarting, stopBeforeStart } from './stop-before-start.js';
-import { byAge, chooseVictims, firstOf } from './victims.js';
+import { byAge, chooseVictims, firstInstancesBy } from './victims.js';
 
 export type KillReason = 'deleted' | 'surplus' | 'rollout' | 'maintenance';
 
-export interface Decision {
+export interface ReconcileDecision {
   readonly launch: readonly { readonly version: string; readonly count: number }[];
   readonly end: readonly { readonly instance: Instance; readonly why: KillReason }[];
 }
 
-export interface AppFacts {
+export interface ReconcileInput {
   readonly app: App;
   readonly rollout?: Rollout | undefined;
-  readonly census: Census;
+  readonly census: InstanceIndex;
 }
 
 /** Returns at most `most` launches and `most` kills. The next call returns the remainder. */
-export function reconcileApp({ app, rollout, census }: AppFacts, most = Number.POSITIVE_INFINITY): Decision {
+export function reconcileApp({ app, rollout, census }: ReconcileInput, most = Number.POSITIVE_INFINITY): ReconcileDecision {
   if (app.isDeleting) return endAll(census, 'deleted', most);
   const { launch, end } = stopBeforeStart(app, census, decide(app, rollout, census, most));
   let left = most;
@@ -39,7 +39,7 @@ export function reconcileApp({ app, rollout, census }: AppFacts, most = Number.P
   return { launch: within, end: end.slice(0, most) };
 }
 
-function decide(app: App, rollout: Rollout | undefined, census: Census, most: number): Decision {
+function decide(app: App, rollout: Rollout | undefined, census: InstanceIndex, most: number): ReconcileDecision {
   const abandoned = abandonedVersions(app, rollout, census);
   const tally = tallyOf(app, census, abandoned);
   const withdrawn = abandoned.flatMap((version) => unprovenOf(census.of(version)));
@@ -66,8 +66,8 @@ export function isCanaryPhase({ state, isPromoted }: Rollout): boolean {
  * Returns the minimum number of ready instances during a rollout. With persistent volumes, one instance may always
  * stop, because its replacement needs its volumes.
  */
-export function leastReady(spec: AppSpec): number {
-  const least = Math.ceil(withoutDust(spec.instances * spec.upgradeStrategy.minimumHealthCapacity));
+export function minReadyInstances(spec: AppSpec): number {
+  const least = Math.ceil(roundFloatError(spec.instances * spec.upgradeStrategy.minimumHealthCapacity));
   return hasPersistentVolumes(spec) ? Math.min(least, Math.max(0, spec.instances - 1)) : least;
 }
 
@@ -75,19 +75,19 @@ export function leastReady(spec: AppSpec): number {
  * Returns the maximum number of instances during a rollout. It exceeds `maximumOverCapacity` by one if the rollout
  * could not progress otherwise.
  */
-export function mostRunning(spec: AppSpec): number {
-  const most = Math.floor(withoutDust(spec.instances * (1 + spec.upgradeStrategy.maximumOverCapacity)));
-  return Math.max(most, leastReady(spec) + 1);
+export function maxRunningInstances(spec: AppSpec): number {
+  const most = Math.floor(roundFloatError(spec.instances * (1 + spec.upgradeStrategy.maximumOverCapacity)));
+  return Math.max(most, minReadyInstances(spec) + 1);
 }
 
 /** Rounds away floating-point error, so that 10 x 1.1 is exactly 11. */
-const withoutDust = (value: number): number => Math.round(value * 1e9) / 1e9;
+const roundFloatError = (value: number): number => Math.round(value * 1e9) / 1e9;
 
 /** Instance counts of one app. `young` has the current configuration, `old` any other. */
 interface Tally {
-  readonly young: Standings;
+  readonly young: InstancesByStatus;
   readonly youngLive: number;
-  readonly old: readonly Standings[];
+  readonly old: readonly InstancesByStatus[];
   readonly oldLive: number;
   readonly ready: number;
   readonly stopping: number;
@@ -98,22 +98,22 @@ interface Tally {
  * Returns the configurations that interrupted updates left behind. Their unproven instances are ended, because they may never become ready and
  * would count towards the minimum in place of the healthy ones that `restoreOld` launches.
  */
-function abandonedVersions({ spec }: App, rollout: Rollout | undefined, census: Census): readonly string[] {
+function abandonedVersions({ spec }: App, rollout: Rollout | undefined, census: InstanceIndex): readonly string[] {
   if (!canRestoreOld(spec, rollout) || rollout.isPromoted === false) return [];
   return [...census.versions()].filter((version) => version !== rollout.from && version !== rollout.to);
 }
 
-function unreadyOf({ waiting, coming, up }: Standings): readonly Instance[] {
+function unreadyOf({ waiting, coming, up }: InstancesByStatus): readonly Instance[] {
   return [...waiting.values(), ...coming.values(), ...up.values()];
 }
 
 /** An instance that has been ready may only be waiting for its next check, so it stays. */
-function unprovenOf(standings: Standings): readonly Instance[] {
+function unprovenOf(standings: InstancesByStatus): readonly Instance[] {
   return unreadyOf(standings).filter(({ hasBeenReady, phase }) => phase === 'waiting' || hasBeenReady !== true);
 }
 
 /** Returns the standings as they will be when the unproven instances have been ended. */
-function withoutUnproven(standings: Standings): Standings {
+function withoutUnproven(standings: InstancesByStatus): InstancesByStatus {
   const [coming, up, stopping] = [new Map(standings.coming), new Map(standings.up), new Map(standings.stopping)];
   for (const instance of unprovenOf(standings))
     if (coming.delete(instance.id) || up.delete(instance.id))
@@ -121,7 +121,7 @@ function withoutUnproven(standings: Standings): Standings {
   return { ...standings, waiting: new Map(), coming, up, stopping };
 }
 
-function tallyOf({ lastConfigChangeAt }: App, census: Census, abandoned: readonly string[]): Tally {
+function tallyOf({ lastConfigChangeAt }: App, census: InstanceIndex, abandoned: readonly string[]): Tally {
   const young = census.of(lastConfigChangeAt);
   const old = [...census.versions()]
     .filter((version) => version !== lastConfigChangeAt)
@@ -138,12 +138,12 @@ function tallyOf({ lastConfigChangeAt }: App, census: Census, abandoned: readonl
   };
 }
 
-function count(all: readonly Standings[], standing: Standing): number {
+function count(all: readonly InstancesByStatus[], standing: InstanceStatus): number {
   return all.reduce((sum, standings) => sum + standings[standing].size, 0);
 }
 
-function endAll(census: Census, why: KillReason, most: number): Decision {
-  const end: Decision['end'][number][] = [];
+function endAll(census: InstanceIndex, why: KillReason, most: number): ReconcileDecision {
+  const end: ReconcileDecision['end'][number][] = [];
   for (const version of census.versions()) {
     const { stopping: _, ...others } = census.of(version);
     for (const instances of Object.values(others))
@@ -155,12 +155,12 @@ function endAll(census: Census, why: KillReason, most: number): Decision {
   return { launch: [], end };
 }
 
-function launches(version: string, wanted: number): Decision['launch'] {
+function launches(version: string, wanted: number): ReconcileDecision['launch'] {
   return wanted > 0 ? [{ version, count: wanted }] : [];
 }
 
 /** Scales to the desired count when all instances have the current configuration. */
-function scale({ spec, lastConfigChangeAt }: App, { young, youngLive }: Tally, most: number): Decision {
+function scale({ spec, lastConfigChangeAt }: App, { young, youngLive }: Tally, most: number): ReconcileDecision {
   const surplus = chooseVictims(spec, [young], Math.min(most, youngLive - young.unheard.size - spec.instances));
   return {
     launch: launches(lastConfigChangeAt, spec.instances - youngLive),
@@ -177,12 +177,12 @@ function replace(
   rollout: Rollout | undefined,
   tally: Tally,
   most: number,
-): Decision {
+): ReconcileDecision {
   const { young, youngLive, ready, stopping } = tally;
-  const least = leastReady(spec);
-  const old = (standing: Standing, wanted: number): readonly Instance[] => {
+  const least = minReadyInstances(spec);
+  const old = (standing: InstanceStatus, wanted: number): readonly Instance[] => {
     const groups = tally.old.map((standings) => standings[standing]);
-    return firstOf(groups, Math.min(most, wanted), byAge('OLDEST_FIRST'));
+    return firstInstancesBy(groups, Math.min(most, wanted), byAge('OLDEST_FIRST'));
   };
 
   // An old instance that exited unexpectedly restarts only if it is still needed.
@@ -192,7 +192,7 @@ function replace(
   // If unready old instances take all the capacity, one has to go. Otherwise the update that repairs them could never start.
   const isIdle = youngLive === young.ready.size && youngLive < spec.instances && young.stopping.size === 0;
   const restarting = isIdle ? tally.old.reduce((sum, standings) => sum + countRestarting(standings), 0) : 0;
-  const isStuck = isIdle && youngLive + tally.oldLive - unneeded + restarting >= mostRunning(spec);
+  const isStuck = isIdle && youngLive + tally.oldLive - unneeded + restarting >= maxRunningInstances(spec);
   const dropped = old('waiting', isStuck ? unneeded + 1 : unneeded);
 
   // Each ready new instance replaces an old one. Old instances that are not ready are killed first.
@@ -207,7 +207,7 @@ function replace(
   const surplus = chooseVictims(spec, [young], Math.min(most, youngLive - young.unheard.size - spec.instances));
   const idleSurplus = surplus.filter(({ isReady }) => !isReady);
   const running = youngLive - idleSurplus.length + tally.oldLive - dropped.length + stopping;
-  const room = mostRunning(spec) - running;
+  const room = maxRunningInstances(spec) - running;
   // Unless a stopping task is going to free capacity, the next new instance goes before restored old ones.
   const restored = restoreOld(spec, rollout, tally, isIdle && stopping === restarting ? room - 1 : room);
   const left = room - (restored[0]?.count ?? 0);
@@ -221,9 +221,9 @@ function replace(
 }
 
 /** The new configuration may never become ready, so an old instance that was lost or killed is replaced in kind while it is needed. */
-function restoreOld(spec: AppSpec, rollout: Rollout | undefined, tally: Tally, room: number): Decision['launch'] {
+function restoreOld(spec: AppSpec, rollout: Rollout | undefined, tally: Tally, room: number): ReconcileDecision['launch'] {
   if (!canRestoreOld(spec, rollout)) return [];
-  const missing = Math.min(leastReady(spec), rollout.instancesBefore) - tally.young.ready.size - tally.oldLive;
+  const missing = Math.min(minReadyInstances(spec), rollout.instancesBefore) - tally.young.ready.size - tally.oldLive;
   return launches(rollout.from, Math.min(missing, room));
 }
 
@@ -236,7 +236,7 @@ function canRestoreOld(spec: AppSpec, rollout: Rollout | undefined): rollout is 
  * Selects instances to kill on agents entering maintenance. A ready one is killed only once the desired count is ready
  * without it.
  */
-function endLeaving(spec: AppSpec, { leaving, ready }: Tally): Decision['end'] {
+function endLeaving(spec: AppSpec, { leaving, ready }: Tally): ReconcileDecision['end'] {
   if (leaving.length === 0) return [];
   const serving = leaving.filter(({ isReady }) => isReady).sort(byAge('OLDEST_FIRST'));
   const idle = leaving.filter(({ isReady, phase, task }) => !isReady && !(phase === 'running' && task === undefined));
@@ -255,7 +255,7 @@ function endSurplus(
   { state }: Rollout,
   { young, youngLive, old, oldLive }: Tally,
   most: number,
-): Decision['end'] {
+): ReconcileDecision['end'] {
   if (state !== 'failed' && state !== 'cancelled') return [];
   const all = [young, ...old];
   const surplus = youngLive + oldLive - count(all, 'unheard') - spec.instances;
@@ -266,19 +266,19 @@ function endSurplus(
  * Selects instances to kill during a canary or pause: leftovers of an interrupted update, and those above a reduced
  * instance count.
  */
-function endUnneeded(spec: AppSpec, rollout: Rollout, census: Census, tally: Tally, most: number): Decision['end'] {
+function endUnneeded(spec: AppSpec, rollout: Rollout, census: InstanceIndex, tally: Tally, most: number): ReconcileDecision['end'] {
   if (!isCanaryPhase(rollout) && rollout.state !== 'paused') return [];
   const { from = rollout.to, to, instancesBefore } = rollout;
   const abandoned = [...census.versions()].filter((it) => it !== from && it !== to).map((it) => census.of(it));
   const idle = abandoned.flatMap(unreadyOf);
   // A canary that returns from an unreachable agent may have been replaced. Only one of the two may start again.
   const extraCanaries = tally.youngLive - tally.young.unheard.size - countCanaries(spec);
-  if (from !== to) idle.push(...firstOf([tally.young.waiting], extraCanaries, byAge('OLDEST_FIRST')));
+  if (from !== to) idle.push(...firstInstancesBy([tally.young.waiting], extraCanaries, byAge('OLDEST_FIRST')));
   if (idle.length > 0 && rollout.isPromoted === false) return idle.map((instance) => ({ instance, why: 'rollout' }));
   const canSpareAbandoned = count(abandoned, 'ready') > 0 && census.of(from).ready.size >= instancesBefore;
   const oldSurplus = tally.oldLive - count(tally.old, 'unheard') - instancesBefore;
   const youngSurplus = tally.youngLive - tally.young.unheard.size - spec.instances;
-  let spare = tally.ready - leastReady(spec);
+  let spare = tally.ready - minReadyInstances(spec);
   return [
     ...chooseVictims(spec, [tally.young], Math.min(most, youngSurplus)),
     ...chooseVictims(spec, canSpareAbandoned ? abandoned : tally.old, Math.min(most, oldSurplus)),
@@ -292,13 +292,13 @@ function countCanaries({ instances, rollout }: AppSpec): number {
 }
 
 /** Replaces lost instances while a rollout is held, each with its own configuration. */
-function refill(spec: AppSpec, rollout: Rollout, tally: Tally): Decision['launch'] {
+function refill(spec: AppSpec, rollout: Rollout, tally: Tally): ReconcileDecision['launch'] {
   const { from = rollout.to, to, instancesBefore, state } = rollout;
   const live = tally.youngLive + tally.oldLive;
   if (state === 'blocked') return launches(from, instancesBefore - live);
   if (state === 'failed' || state === 'cancelled') return launches(to, spec.instances - live);
   if (rollout.isPromoted !== false) {
-    const [restored] = restoreOld(spec, rollout, tally, mostRunning(spec) - live - tally.stopping);
+    const [restored] = restoreOld(spec, rollout, tally, maxRunningInstances(spec) - live - tally.stopping);
     // `endUnneeded` would end old instances beyond their earlier count at once, and this would launch them again.
     const allowed = from === to ? spec.instances : instancesBefore - tally.oldLive;
     return launches(from, Math.min(allowed, Math.max(spec.instances - live, restored?.count ?? 0)));

@@ -4,7 +4,7 @@ import type { RecordName, StoredRecord } from './protocol.js';
 /** Every record kind except the singleton framework record and instances, which are stored in pages. */
 type NamedRecord = Exclude<StoredRecord, { readonly kind: 'framework' | 'instance' }>;
 
-export function nameOf(record: NamedRecord): Exclude<RecordName, { readonly kind: 'instance' }> {
+export function recordNameOf(record: NamedRecord): Exclude<RecordName, { readonly kind: 'instance' }> {
   switch (record.kind) {
     case 'app':
       return { kind: 'app', id: record.app.spec.id };

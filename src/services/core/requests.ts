@@ -1,20 +1,20 @@
 /** Handles one change request. The response is sent after the change is stored. */
 
 import { unreachable } from '../../base/assert.js';
-import type { AppBook } from './app-book.js';
+import type { AppEntry } from './app-book.js';
 import { changeApps } from './changes.js';
-import type { Context } from './context.js';
+import type { ServicesContext } from './context.js';
 import { cancelDeployment } from './deployments.js';
-import { stop } from './instances.js';
+import { stopInstance } from './instances.js';
 import type { ChangeNote, Instance, Reservation } from './model.js';
-import type { Answer, AppChange, Change } from './protocol.js';
+import type { AppChangeResult, AppChange, ServicesChange } from './protocol.js';
 import { lastHealthyOf, withInstances } from './releases.js';
-import { isKept } from './reservation-book.js';
-import { release } from './reservations.js';
+import { isReservationRetained } from './reservation-book.js';
+import { releaseReservation } from './reservations.js';
 import { revertedAppsOf, revertedGroupsOf } from './revert.js';
-import { isHalted, setRollout, turnBack } from './rollouts.js';
+import { isRolloutHalted, setRollout, beginRollback } from './rollouts.js';
 
-export function answerTo(context: Context, change: Change, by: ChangeNote): Answer {
+export function handleChangeRequest(context: ServicesContext, change: ServicesChange, by: ChangeNote): AppChangeResult {
   switch (change.type) {
     case 'apps':
       return changeApps(context, change, by);
@@ -25,13 +25,13 @@ export function answerTo(context: Context, change: Change, by: ChangeNote): Answ
     case 'reset-delay':
       return resetDelay(context, change.appId);
     case 'rollout':
-      return steer(context, change.appId, change.action, by);
+      return controlRollout(context, change.appId, change.action, by);
     default:
       return unreachable(change);
   }
 }
 
-function killInstances(context: Context, change: Extract<Change, { readonly type: 'kill' }>, by: ChangeNote): Answer {
+function killInstances(context: ServicesContext, change: Extract<ServicesChange, { readonly type: 'kill' }>, by: ChangeNote): AppChangeResult {
   const { books } = context;
   const instances: Instance[] = [];
   const wiped: Reservation[] = [];
@@ -42,20 +42,20 @@ function killInstances(context: Context, change: Extract<Change, { readonly type
     if (instance !== undefined) instances.push(instance);
     if (reservation !== undefined) wiped.push(reservation);
   }
-  let answer: Answer = { type: 'done' };
+  let answer: AppChangeResult = { type: 'done' };
   if (change.scale) {
-    answer = changeApps(context, { type: 'apps', apps: withFewer(context, instances), force: change.force }, by);
+    answer = changeApps(context, { type: 'apps', apps: scaleDownChanges(context, instances), force: change.force }, by);
     if (answer.type !== 'deployed') return answer;
   }
-  for (const reservation of wiped) release(context, reservation);
+  for (const reservation of wiped) releaseReservation(context, reservation);
   for (const { id, appId } of instances) {
-    const [book, instance] = [books.book(appId), books.instance(id)];
-    if (book !== undefined && instance !== undefined) stop(context, book, instance, 0);
+    const [appEntry, instance] = [books.book(appId), books.instance(id)];
+    if (appEntry !== undefined && instance !== undefined) stopInstance(context, appEntry, instance, 0);
   }
   return answer;
 }
 
-function withFewer({ books }: Context, instances: readonly Instance[]): readonly AppChange[] {
+function scaleDownChanges({ books }: ServicesContext, instances: readonly Instance[]): readonly AppChange[] {
   const fewer = new Map<string, number>();
   for (const { appId, phase } of instances) if (phase !== 'stopping') fewer.set(appId, (fewer.get(appId) ?? 0) + 1);
   return [...fewer].flatMap(([id, count]) => {
@@ -66,7 +66,7 @@ function withFewer({ books }: Context, instances: readonly Instance[]): readonly
   });
 }
 
-function cancel(context: Context, deploymentId: string, force: boolean, by: ChangeNote): Answer {
+function cancel(context: ServicesContext, deploymentId: string, force: boolean, by: ChangeNote): AppChangeResult {
   const { books } = context;
   const deployment = books.deployments.get(deploymentId);
   if (deployment === undefined) return { type: 'unknown', what: deploymentId };
@@ -76,7 +76,7 @@ function cancel(context: Context, deploymentId: string, force: boolean, by: Chan
   }
   const apps = revertedAppsOf(books, deployment);
   // Rolling back would delete a new app whose first instances may already have written data.
-  const withData = apps.find(({ id, spec }) => spec === null && books.reservations.of(id).some(isKept));
+  const withData = apps.find(({ id, spec }) => spec === null && books.reservations.of(id).some(isReservationRetained));
   if (withData !== undefined) {
     const message = `going back would delete ${withData.id} with the data in its persistent volumes: delete the app, or end the deployment with force=true`;
     return { type: 'refused', status: 409, message };
@@ -85,41 +85,41 @@ function cancel(context: Context, deploymentId: string, force: boolean, by: Chan
   return changeApps(context, { type: 'apps', apps, groups, force: true }, by, deploymentId);
 }
 
-function resetDelay(context: Context, appId: string): Answer {
-  const book = context.books.book(appId);
-  if (book === undefined) return { type: 'unknown', what: appId };
-  book.delays.reset();
-  book.revision++;
+function resetDelay(context: ServicesContext, appId: string): AppChangeResult {
+  const appEntry = context.books.book(appId);
+  if (appEntry === undefined) return { type: 'unknown', what: appId };
+  appEntry.delays.reset();
+  appEntry.revision++;
   context.changed.add(appId);
   return { type: 'done' };
 }
 
-type Action = Extract<Change, { readonly type: 'rollout' }>['action'];
+type Action = Extract<ServicesChange, { readonly type: 'rollout' }>['action'];
 
-function steer(context: Context, appId: string, action: Action, by: ChangeNote): Answer {
-  const book = context.books.book(appId);
-  if (book === undefined) return { type: 'unknown', what: appId };
-  const { rollout } = book;
+function controlRollout(context: ServicesContext, appId: string, action: Action, by: ChangeNote): AppChangeResult {
+  const appEntry = context.books.book(appId);
+  if (appEntry === undefined) return { type: 'unknown', what: appId };
+  const { rollout } = appEntry;
   const state = rollout?.state;
   const refusal = { type: 'refused', status: 409, message: `${appId} has no rollout to ${action}` } as const;
   if (rollout === undefined) return refusal;
-  if (isHalted(rollout) && (action === 'resume' || action === 'abort')) return redeploy(context, book, action, by);
+  if (isRolloutHalted(rollout) && (action === 'resume' || action === 'abort')) return redeploy(context, appEntry, action, by);
   const progressAt = context.now.unixMs;
   if (action === 'promote' && state === 'awaiting')
-    setRollout(context, book, { ...rollout, state: 'rolling', isPromoted: true, progressAt });
+    setRollout(context, appEntry, { ...rollout, state: 'rolling', isPromoted: true, progressAt });
   else if (action === 'pause' && (state === 'rolling' || state === 'awaiting'))
-    setRollout(context, book, { ...rollout, state: 'paused', pausedFrom: state });
+    setRollout(context, appEntry, { ...rollout, state: 'paused', pausedFrom: state });
   else if (action === 'resume' && state === 'paused') {
     const { pausedFrom = 'rolling', reason: _, ...rest } = rollout;
-    book.delays.reset();
-    setRollout(context, book, { ...rest, state: pausedFrom, progressAt });
+    appEntry.delays.reset();
+    setRollout(context, appEntry, { ...rest, state: pausedFrom, progressAt });
   } else if (action !== 'abort' || !['rolling', 'awaiting', 'paused'].includes(rollout.state)) return refusal;
-  else if (!turnBack(context, book, rollout, 'aborted', by.principal)) return refuseAbort(appId);
+  else if (!beginRollback(context, appEntry, rollout, 'aborted', by.principal)) return refuseAbort(appId);
   return { type: 'done' };
 }
 
 /** A halted rollout has no deployment any more, so a new one finishes it or takes it back. */
-function redeploy(context: Context, { app, older }: AppBook, action: 'resume' | 'abort', by: ChangeNote): Answer {
+function redeploy(context: ServicesContext, { app, older }: AppEntry, action: 'resume' | 'abort', by: ChangeNote): AppChangeResult {
   const { id, instances } = app.spec;
   const target = action === 'resume' ? app : lastHealthyOf([app, ...older]);
   if (target === undefined || (action === 'abort' && target === app)) return refuseAbort(id);
@@ -132,7 +132,7 @@ function redeploy(context: Context, { app, older }: AppBook, action: 'resume' | 
   return changeApps(context, { type: 'apps', apps: [change], force: false }, by);
 }
 
-function refuseAbort(appId: string): Answer {
+function refuseAbort(appId: string): AppChangeResult {
   const message = `cannot abort the change of ${appId}: it replaces no healthy version. Scale the app, deploy another version or delete it`;
   return { type: 'refused', status: 409, message };
 }

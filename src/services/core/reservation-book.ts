@@ -1,33 +1,33 @@
 /** Index of all reservations, including those of deleted apps. Records are immutable. */
 import { uuidOf } from './instance-id.js';
-import { LEAVES_WITHIN_MS } from './leaving.js';
+import { MAINTENANCE_LEAD_MS } from './leaving.js';
 import type { Reservation } from './model.js';
-import type { AgentFacts } from './protocol.js';
-import type { SeenReservation } from './view.js';
+import type { SchedulerAgent } from './protocol.js';
+import type { ReservationStatus } from './view.js';
 
 const NONE: ReadonlyMap<string, Reservation> = new Map();
 
 /** Whether the reservation still belongs to its app, for a current or future instance. */
-export function isKept({ state }: Reservation): boolean {
+export function isReservationRetained({ state }: Reservation): boolean {
   return state === 'creating' || state === 'created';
 }
 
 /** Whether the reservation must be unreserved, which requires an offer. */
-export function isUnwanted({ state }: Reservation): boolean {
+export function needsUnreserve({ state }: Reservation): boolean {
   return state === 'failed' || state === 'released';
 }
 
 /** Returns why the agent cannot run tasks now, if anything. `agent` is undefined if the master does not list it. */
-export function obstacleAt(agent: AgentFacts | undefined, unixMs: number): SeenReservation['obstacle'] {
+export function agentBlockingReason(agent: SchedulerAgent | undefined, unixMs: number): ReservationStatus['obstacle'] {
   if (agent === undefined) return 'absent';
   if (agent.isAway === true) return 'away';
   if (agent.isDraining) return 'draining';
-  return agent.unavailableAt !== undefined && agent.unavailableAt - LEAVES_WITHIN_MS <= unixMs
+  return agent.unavailableAt !== undefined && agent.unavailableAt - MAINTENANCE_LEAD_MS <= unixMs
     ? 'maintenance'
     : undefined;
 }
 
-export class ReservationBook {
+export class ReservationIndex {
   /** Reservations by instance UUID, because operation ids are too short for the whole instance id. */
   readonly #all = new Map<string, Reservation>();
   readonly #byApp = new Map<string, Map<string, Reservation>>();

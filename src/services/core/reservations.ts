@@ -6,75 +6,75 @@
  * deletion of its app releases it.
  */
 import { present } from '../../base/assert.js';
-import type { Context } from './context.js';
-import { stop } from './instances.js';
-import type { Instance, Place, Reservation } from './model.js';
-import { isUnwanted } from './reservation-book.js';
+import type { ServicesContext } from './context.js';
+import { stopInstance } from './instances.js';
+import type { Instance, InstancePlacement, Reservation } from './model.js';
+import { needsUnreserve } from './reservation-book.js';
 
 /** How long a released reservation waits for its agent. If it is offered later, it is treated as an orphan. */
 const RELEASED_MS = 7 * 24 * 3_600_000;
 
-export function loadReservation(context: Context, reservation: Reservation): void {
+export function loadReservation(context: ServicesContext, reservation: Reservation): void {
   const { books, volumes } = context;
   books.reservations.set(reservation);
   books.countRole(reservation.role, 1);
-  if (isUnwanted(reservation)) volumes.wantOffers();
+  if (needsUnreserve(reservation)) volumes.invalidateDemand();
   // The app was removed in a multi-write step that was only partly stored.
-  if (!books.apps.has(reservation.appId)) release(context, reservation);
+  if (!books.apps.has(reservation.appId)) releaseReservation(context, reservation);
 }
 
-export function putReservation(context: Context, reservation: Reservation): void {
+export function putReservation(context: ServicesContext, reservation: Reservation): void {
   const { books, outbox, volumes } = context;
   if (books.reservations.get(reservation.instanceId) === undefined) books.countRole(reservation.role, 1);
   books.reservations.set(reservation);
   outbox.put({ kind: 'reservation', reservation });
-  if (isUnwanted(reservation)) volumes.wantOffers();
+  if (needsUnreserve(reservation)) volumes.invalidateDemand();
   touch(context, reservation);
 }
 
-export function dropReservation(context: Context, reservation: Reservation): void {
+export function dropReservation(context: ServicesContext, reservation: Reservation): void {
   const { books, outbox, volumes } = context;
   books.reservations.delete(reservation);
   books.countRole(reservation.role, -1);
   outbox.remove({ kind: 'reservation', id: reservation.instanceId });
-  volumes.wantOffers();
+  volumes.invalidateDemand();
   touch(context, reservation);
 }
 
-function touch({ books, changed }: Context, { appId }: Reservation): void {
-  const book = books.book(appId);
-  if (book === undefined) return;
-  book.revision++;
+function touch({ books, changed }: ServicesContext, { appId }: Reservation): void {
+  const appEntry = books.book(appId);
+  if (appEntry === undefined) return;
+  appEntry.revision++;
   changed.add(appId);
 }
 
 /** Requests new offers for the app, because offers that it declined may match now. */
-export function lookForOffers({ books, changed }: Context, appId: string): void {
-  const book = books.book(appId);
-  if (book === undefined) return;
-  book.waits++;
+export function requestNewOffers({ books, changed }: ServicesContext, appId: string): void {
+  const appEntry = books.book(appId);
+  if (appEntry === undefined) return;
+  appEntry.waits++;
   changed.add(appId);
 }
 
 /** Creates or updates the reservation of a newly placed instance with persistent volumes. */
-export function reserveFor(context: Context, { appId, id, incarnation }: Instance, place: Place): void {
+export function recordReservation(context: ServicesContext, { appId, id, incarnation }: Instance, place: InstancePlacement): void {
   const { cpus, pod, role } = present(context.books.apps.get(appId), 'an instance has an app').spec;
   const known = context.books.reservations.get(id);
   const first = { instanceId: id, appId, role, state: 'creating', createdAt: context.now.unixMs } as const;
   putReservation(context, { ...(known ?? first), cpus: pod && cpus, incarnation, place });
-  if (known === undefined) context.volumes.askSoon(context);
+  if (known === undefined) context.volumes.scheduleReconciliation(context);
 }
 
 /** Stores a failed, lost or released reservation and stops its instance. A replacement gets new volumes. */
-export function giveUp(context: Context, reservation: Reservation): void {
+export function abandonReservation(context: ServicesContext, reservation: Reservation): void {
   putReservation(context, reservation);
-  const book = context.books.book(reservation.appId);
-  const instance = book?.instances.get(reservation.instanceId);
-  if (book !== undefined && instance !== undefined) stop(context, book, instance, 0);
+  const appEntry = context.books.book(reservation.appId);
+  const instance = appEntry?.instances.get(reservation.instanceId);
+  if (appEntry !== undefined && instance !== undefined) stopInstance(context, appEntry, instance, 0);
 }
 
 /** Marks a reservation as released. Its volumes are destroyed when they are next offered. */
-export function release(context: Context, reservation: Reservation): void {
+export function releaseReservation(context: ServicesContext, reservation: Reservation): void {
   const { state, until = context.now.unixMs + RELEASED_MS } = reservation;
-  if (state !== 'released') giveUp(context, { ...reservation, state: 'released', until });
+  if (state !== 'released') abandonReservation(context, { ...reservation, state: 'released', until });
 }

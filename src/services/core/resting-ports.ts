@@ -3,9 +3,9 @@
  * if it were reused.
  */
 
-const REST_MS = 60_000;
+const COOLDOWN_MS = 60_000;
 
-export class RestingPorts {
+export class PortCooldown {
   /** Maps "AGENT PORT" to the end of its cooldown in monotonic ms, in order of expiry. */
   readonly #until = new Map<string, number>();
 
@@ -14,7 +14,7 @@ export class RestingPorts {
       if (port === null) continue;
       const key = `${agentId} ${port}`;
       this.#until.delete(key);
-      this.#until.set(key, nowMs + REST_MS);
+      this.#until.set(key, nowMs + COOLDOWN_MS);
     }
   }
 
@@ -22,7 +22,7 @@ export class RestingPorts {
     return this.#until.has(`${agentId} ${port}`);
   }
 
-  forgetUntil(nowMs: number): void {
+  expireUntil(nowMs: number): void {
     for (const [key, until] of this.#until) {
       if (until > nowMs) return;
       this.#until.delete(key);

@@ -5,26 +5,26 @@
  * A REVIVE causes an offer from every agent, so it is rate-limited: after a short burst, the interval is proportional
  * to the number of agents.
  */
-import type { Context } from './context.js';
+import type { ServicesContext } from './context.js';
 
-const AT_ONCE = 5;
+const REVIVE_BURST = 5;
 const MS_FOR_EACH_OFFER = 1;
-const LONGEST_MS = 1_000;
+const MAX_REVIVE_INTERVAL_MS = 1_000;
 
-export interface Wish {
+export interface OfferDemand {
   readonly roles: readonly string[];
   /** Changes whenever new demand appears, which triggers a REVIVE. */
   readonly key: string;
 }
 
-export class RoleDemand {
+export class RoleDemandTracker {
   /** The roles that need offers, by requester (an app id, jobs or volumes). */
-  readonly #waiting = new Map<string, Wish>();
+  readonly #waiting = new Map<string, OfferDemand>();
   readonly #counts = new Map<string, number>();
   /** Roles that have gained demand since their last REVIVE. */
-  readonly #starved = new Set<string>();
+  readonly #needsRevive = new Set<string>();
   /** Rate limiter state by role: when the full REVIVE burst is available again, in monotonic ms. */
-  readonly #paidAt = new Map<string, number>();
+  readonly #refilledAt = new Map<string, number>();
   readonly #suppressed = new Set<string>();
 
   get waiting(): Iterable<string> {
@@ -44,20 +44,20 @@ export class RoleDemand {
   }
 
   /** Sets a requester's demand. Returns whether it includes new demand. */
-  wants(who: string, wish: Wish): boolean {
-    const before = this.#waiting.get(who);
+  setDemand(requester: string, demand: OfferDemand): boolean {
+    const before = this.#waiting.get(requester);
     for (const role of before?.roles ?? []) this.#count(role, -1);
-    for (const role of wish.roles) this.#count(role, 1);
-    if (wish.roles.length === 0) this.#waiting.delete(who);
-    else this.#waiting.set(who, wish);
-    const isNew = wish.roles.length > 0 && before?.key !== wish.key;
-    if (isNew) this.starve(wish.roles);
+    for (const role of demand.roles) this.#count(role, 1);
+    if (demand.roles.length === 0) this.#waiting.delete(requester);
+    else this.#waiting.set(requester, demand);
+    const isNew = demand.roles.length > 0 && before?.key !== demand.key;
+    if (isNew) this.requestRevive(demand.roles);
     return isNew;
   }
 
   /** Marks the roles as needing a REVIVE. */
-  starve(roles: Iterable<string>): void {
-    for (const role of roles) this.#starved.add(role);
+  requestRevive(roles: Iterable<string>): void {
+    for (const role of roles) this.#needsRevive.add(role);
   }
 
   /**
@@ -65,19 +65,19 @@ export class RoleDemand {
    * suppressed.
    */
   restart(): void {
-    this.#paidAt.clear();
+    this.#refilledAt.clear();
   }
 
   /** Sends SUPPRESS and REVIVE for the roles whose demand has changed. */
-  tell(context: Context, roles: Iterable<string>): void {
+  tell(context: ServicesContext, roles: Iterable<string>): void {
     const revived: string[] = [];
     const suppressed: string[] = [];
     for (const role of roles) {
       if (!this.#counts.has(role)) {
         if (!this.#suppressed.has(role)) suppressed.push(role);
         this.#suppressed.add(role);
-        this.#starved.delete(role);
-      } else if (this.#suppressed.has(role) || this.#starved.has(role)) {
+        this.#needsRevive.delete(role);
+      } else if (this.#suppressed.has(role) || this.#needsRevive.has(role)) {
         if (this.#mayRevive(context, role)) revived.push(role);
       }
     }
@@ -86,20 +86,20 @@ export class RoleDemand {
   }
 
   /** Returns the earliest time of the role's next REVIVE, in monotonic ms. */
-  nextReviveMs(context: Context, role: string): number {
-    return (this.#paidAt.get(role) ?? Number.NEGATIVE_INFINITY) - (AT_ONCE - 1) * priceOf(context);
+  nextReviveMs(context: ServicesContext, role: string): number {
+    return (this.#refilledAt.get(role) ?? Number.NEGATIVE_INFINITY) - (REVIVE_BURST - 1) * reviveIntervalMs(context);
   }
 
-  #mayRevive(context: Context, role: string): boolean {
+  #mayRevive(context: ServicesContext, role: string): boolean {
     const now = context.now.monotonicMs;
     const next = this.nextReviveMs(context, role);
     if (next > now) {
       context.stepAt(next);
       return false;
     }
-    this.#paidAt.set(role, Math.max(now, this.#paidAt.get(role) ?? now) + priceOf(context));
+    this.#refilledAt.set(role, Math.max(now, this.#refilledAt.get(role) ?? now) + reviveIntervalMs(context));
     this.#suppressed.delete(role);
-    this.#starved.delete(role);
+    this.#needsRevive.delete(role);
     return true;
   }
 
@@ -111,6 +111,6 @@ export class RoleDemand {
 }
 
 /** Returns the sustained interval between REVIVE calls, in ms. */
-function priceOf({ books }: Context): number {
-  return Math.min(LONGEST_MS, Math.max(1, books.agents.size) * MS_FOR_EACH_OFFER);
+function reviveIntervalMs({ books }: ServicesContext): number {
+  return Math.min(MAX_REVIVE_INTERVAL_MS, Math.max(1, books.agents.size) * MS_FOR_EACH_OFFER);
 }

@@ -5,27 +5,27 @@
  * A rollback is never rolled back: if it fails, the rollout has failed.
  */
 import type { AppSpec } from '../spec/app-spec.js';
-import type { AppBook } from './app-book.js';
-import { countLive, type Standings } from './census.js';
-import type { Context } from './context.js';
+import type { AppEntry } from './app-book.js';
+import { countLive, type InstancesByStatus } from './census.js';
+import type { ServicesContext } from './context.js';
 import { markHealthy, putApp, storeApp } from './history.js';
 import type { App, Rollout, RolloutState } from './model.js';
 import { isCanaryPhase } from './reconcile-app.js';
 import { withInstances } from './releases.js';
-import { tellRollout } from './tell.js';
+import { publishRolloutChange } from './tell.js';
 
-const LAST: ReadonlySet<RolloutState> = new Set<RolloutState>(['done', 'failed', 'returned', 'cancelled']);
+const TERMINAL_STATES: ReadonlySet<RolloutState> = new Set<RolloutState>(['done', 'failed', 'returned', 'cancelled']);
 /** Number of failed launches after which a configuration that has never worked fails its rollout. */
-const HOPELESS_LAUNCHES = 3;
+const MAX_FAILED_LAUNCHES = 3;
 /** Without a deadline, a new instance has this long to pass a check that never kills it. Kubernetes has the same default. */
 const CHECK_DEADLINE_SECONDS = 600;
 
-export function hasEnded({ state }: Rollout): boolean {
-  return LAST.has(state);
+export function hasRolloutEnded({ state }: Rollout): boolean {
+  return TERMINAL_STATES.has(state);
 }
 
 /** True if the rollout stopped short of its goal and needs an operator to continue. A blocked one has a reason when its deployment failed. */
-export function isHalted({ state, reason }: Rollout): boolean {
+export function isRolloutHalted({ state, reason }: Rollout): boolean {
   return state === 'failed' || state === 'cancelled' || (state === 'blocked' && reason !== undefined);
 }
 
@@ -33,28 +33,28 @@ export function isHalted({ state, reason }: Rollout): boolean {
  * Updates the rollout and stores it with its app. A successful rollout is deleted; any other outcome stays visible
  * until the next change.
  */
-export function setRollout(context: Context, book: AppBook, rollout: Rollout): void {
+export function setRollout(context: ServicesContext, book: AppEntry, rollout: Rollout): void {
   book.rollout = rollout.state === 'done' ? undefined : rollout;
   book.progress.reset();
   book.revision++;
   context.changed.add(rollout.appId);
   storeApp(context, book);
-  if (hasEnded(rollout)) context.endedRollouts.push(rollout);
-  tellRollout(context, rollout);
+  if (hasRolloutEnded(rollout)) context.endedRollouts.push(rollout);
+  publishRolloutChange(context, rollout);
 }
 
 /** Starts a blocked rollout when its deployment step begins. */
-export function beginRollout(context: Context, book: AppBook, rollout: Rollout): void {
+export function beginRollout(context: ServicesContext, book: AppEntry, rollout: Rollout): void {
   book.delays.reset();
   const state = rollout.pausedFrom === undefined ? 'rolling' : 'paused';
   setRollout(context, book, { ...rollout, state, progressAt: context.now.unixMs });
 }
 
 /** Updates the rollout's state from its instances. Called after each reconciliation of the app. */
-export function advanceRollout(context: Context, book: AppBook): void {
+export function advanceRollout(context: ServicesContext, book: AppEntry): void {
   if (book.app.isUnproven === true && isProven(book)) markHealthy(context, book);
   const { rollout } = book;
-  if (rollout === undefined || hasEnded(rollout)) return;
+  if (rollout === undefined || hasRolloutEnded(rollout)) return;
   if (rollout.state !== 'rolling' && rollout.state !== 'returning') return;
   const young = book.census.of(rollout.to);
   const ready = young.ready.size;
@@ -73,13 +73,13 @@ export function advanceRollout(context: Context, book: AppBook): void {
 }
 
 /** Old instances may still be stopping. Canaries prove nothing until they are promoted. */
-function isProven({ app, census, rollout }: AppBook): boolean {
+function isProven({ app, census, rollout }: AppEntry): boolean {
   const { instances } = app.spec;
   if (instances === 0 || census.of(app.lastConfigChangeAt).ready.size < instances) return false;
-  return rollout?.isPromoted !== false || (hasEnded(rollout) && [...census.versions()].length === 1);
+  return rollout?.isPromoted !== false || (hasRolloutEnded(rollout) && [...census.versions()].length === 1);
 }
 
-function endCanaryPhase(context: Context, book: AppBook, rollout: Rollout): void {
+function endCanaryPhase(context: ServicesContext, book: AppEntry, rollout: Rollout): void {
   const progressAt = context.now.unixMs;
   if (book.app.spec.rollout?.autoPromote === true)
     setRollout(context, book, { ...rollout, isPromoted: true, progressAt });
@@ -87,7 +87,7 @@ function endCanaryPhase(context: Context, book: AppBook, rollout: Rollout): void
 }
 
 /** Whether exactly the desired number of instances is ready and no others remain. */
-function isComplete({ app, census }: AppBook, { to }: Rollout): boolean {
+function isComplete({ app, census }: AppEntry, { to }: Rollout): boolean {
   for (const version of census.versions()) {
     const standings = census.of(version);
     if (standings.stopping.size > 0) return false;
@@ -99,18 +99,18 @@ function isComplete({ app, census }: AppBook, { to }: Rollout): boolean {
 
 /* ---------------------------------------------------------------- what goes wrong */
 
-function watchDeadline(context: Context, book: AppBook): void {
+function watchDeadline(context: ServicesContext, book: AppEntry): void {
   const { rollout, app } = book;
   const { deadlineSeconds, onFailure = 'none' } = app.spec.rollout ?? {};
   if (rollout === undefined || onFailure === 'none') return;
   const { failures, unhealthy, hasRun } = book.delays.attemptsOf(rollout.to);
-  if (!hasRun && failures >= HOPELESS_LAUNCHES) {
+  if (!hasRun && failures >= MAX_FAILED_LAUNCHES) {
     fail(context, book, rollout, `${failures} tasks were started and none ever ran`);
     return;
   }
   const young = book.census.of(rollout.to);
   const count = failures + unhealthy;
-  if (deadlineSeconds === undefined && count >= HOPELESS_LAUNCHES && young.ready.size === 0) {
+  if (deadlineSeconds === undefined && count >= MAX_FAILED_LAUNCHES && young.ready.size === 0) {
     fail(context, book, rollout, `${count} tasks failed and none is ready`);
     return;
   }
@@ -120,7 +120,7 @@ function watchDeadline(context: Context, book: AppBook): void {
   const isRunning = context.books.framework.isConnected && isWaiting;
   const leftMs = Math.floor(seconds * 1000 - book.progress.update(context.now.monotonicMs, isRunning));
   if (leftMs <= 0) fail(context, book, rollout, `nothing new was ready within ${seconds}s${readinessText(young)}`);
-  else if (isRunning) context.lookAgain(book, leftMs);
+  else if (isRunning) context.reconcileLater(book, leftMs);
 }
 
 /** A check that kills no task causes no failures to count, so only time can fail its rollout. Undefined if the app has no such check. */
@@ -132,7 +132,7 @@ function checkDeadlineOf({ healthChecks, readinessChecks, rollout }: AppSpec): n
 }
 
 /** A rollback removes the instances that show this cause, so the rollout's reason keeps it. */
-function readinessText({ up }: Standings): string {
+function readinessText({ up }: InstancesByStatus): string {
   const cause = [...up.values()].find(({ readiness }) => readiness?.cause !== undefined)?.readiness?.cause;
   return cause === undefined ? '' : `: the readiness check fails (${cause})`;
 }
@@ -141,7 +141,7 @@ function readinessText({ up }: Standings): string {
  * Whether the rollout waits for a new instance. False if all are ready, or if the next may only be waiting for an old
  * task to exit or for reconciliation after a takeover.
  */
-function isWaitingForNewInstances({ app, census }: AppBook, { to }: Rollout): boolean {
+function isWaitingForNewInstances({ app, census }: AppEntry, { to }: Rollout): boolean {
   const young = census.of(to);
   if (young.ready.size >= app.spec.instances) return false;
   if (young.coming.size + young.up.size > 0) return true;
@@ -150,14 +150,14 @@ function isWaitingForNewInstances({ app, census }: AppBook, { to }: Rollout): bo
   return young.unheard.size === 0 && ![...census.versions()].some(isEnding);
 }
 
-function fail(context: Context, book: AppBook, rollout: Rollout, reason: string): void {
+function fail(context: ServicesContext, book: AppEntry, rollout: Rollout, reason: string): void {
   const { appId, state } = rollout;
   context.outbox.log('warn', 'a rollout makes no progress', { app: appId, state, reason });
   const onFailure = book.app.spec.rollout?.onFailure;
   if (state === 'returning') setRollout(context, book, { ...rollout, state: 'failed', reason });
   else if (onFailure === 'pause')
     setRollout(context, book, { ...rollout, state: 'paused', pausedFrom: 'rolling', reason });
-  else if (!turnBack(context, book, rollout, reason))
+  else if (!beginRollback(context, book, rollout, reason))
     setRollout(context, book, { ...rollout, state: 'failed', reason });
 }
 
@@ -165,9 +165,9 @@ function fail(context: Context, book: AppBook, rollout: Rollout, reason: string)
  * Rolls back to the previous configuration, keeping its remaining tasks. Returns false if there is none. `principal` is
  * the requesting user.
  */
-export function turnBack(
-  context: Context,
-  book: AppBook,
+export function beginRollback(
+  context: ServicesContext,
+  book: AppEntry,
   rollout: Rollout,
   reason: string,
   principal?: string,

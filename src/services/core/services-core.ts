@@ -9,14 +9,14 @@ import type { Instant } from '../../base/clock.js';
 import type { Core } from '../../base/core.js';
 import type { JobsView } from '../jobs/protocol.js';
 import { handleAgentReturns } from './agent-returns.js';
-import { Context, type ServicesCoreOptions } from './context.js';
+import { ServicesContext, type ServicesCoreOptions } from './context.js';
 import { handleProbe } from './health.js';
-import { changeAgents } from './leaving.js';
+import { applyAgentUpdates } from './leaving.js';
 import { handleNotAccepted } from './not-accepted.js';
 import { handleOperation } from './operation-updates.js';
 import type { ServicesEffect, ServicesEvent } from './protocol.js';
-import { answerTo } from './requests.js';
-import { settle } from './settle.js';
+import { handleChangeRequest } from './requests.js';
+import { reconcileChangedApps } from './settle.js';
 import { handleStatus } from './status-updates.js';
 import { handleConnected, handleDisconnected, load } from './take-over.js';
 import type { ServicesView } from './view.js';
@@ -27,12 +27,12 @@ const NO_JOBS: JobsView = { jobs: new Map(), runsOf: () => [] };
 const DEFAULT_STEP_BUDGET = 500;
 
 export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
-  readonly #context: Context;
+  readonly #context: ServicesContext;
   readonly #stepBudget: number;
   #hasMore = false;
 
   constructor(options: ServicesCoreOptions) {
-    this.#context = new Context(options);
+    this.#context = new ServicesContext(options);
     this.#stepBudget = options.stepBudget ?? DEFAULT_STEP_BUDGET;
   }
 
@@ -52,13 +52,13 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
     if (!context.books.isLoaded) return context.outbox.take();
     this.#runTimers(now.monotonicMs);
     context.options.jobs?.run(context.jobsHost);
-    context.restingPorts.forgetUntil(now.monotonicMs);
+    context.restingPorts.expireUntil(now.monotonicMs);
     const hasWork = context.works.run();
-    const hasApps = settle(context, this.#stepBudget);
+    const hasApps = reconcileChangedApps(context, this.#stepBudget);
     context.volumes.run(context);
     const hasOffers = context.placing.run(context);
     context.kills.send(context);
-    this.#tellRoles();
+    this.#sendRoles();
     this.#hasMore = hasWork || hasApps || hasOffers || context.changed.size > 0;
     return context.outbox.take();
   }
@@ -70,7 +70,7 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
     return deadlines.length === 0 ? undefined : Math.min(...deadlines);
   }
 
-  #tellRoles(): void {
+  #sendRoles(): void {
     const { books, outbox } = this.#context;
     if (!books.haveRolesChanged()) return;
     const roles = [...books.roles].sort();
@@ -127,13 +127,13 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
       case 'agents':
         handleAgentReturns(context, event);
         volumes.agentsChange(context, event);
-        changeAgents(context, event);
+        applyAgentUpdates(context, event);
         break;
       case 'probed':
         for (const result of event.results) handleProbe(context, result);
         break;
       case 'request': {
-        const answer = answerTo(context, event.change, event.by);
+        const answer = handleChangeRequest(context, event.change, event.by);
         outbox.push({ type: 'afterPersist', kind: 'answer', id: event.id, answer });
         break;
       }

@@ -3,26 +3,26 @@
  * left or the step's budget is used up.
  */
 import { hasPersistentVolumes } from '../spec/app-traits.js';
-import type { AppBook } from './app-book.js';
-import type { Context } from './context.js';
+import type { AppEntry } from './app-book.js';
+import type { ServicesContext } from './context.js';
 import { checkDeployment, removeApp } from './deployments.js';
-import { addWaiting, drainMsOf, forget, stop } from './instances.js';
-import { type Decision, reconcileApp } from './reconcile-app.js';
-import { addResidents, tidyResidents } from './residents.js';
+import { queueInstance, drainMsOf, removeInstance, stopInstance } from './instances.js';
+import { type ReconcileDecision, reconcileApp } from './reconcile-app.js';
+import { queueResidentInstances, syncResidentInstances } from './residents.js';
 import { advanceRollout } from './rollouts.js';
 import { applyTimerSettings } from './timer-settings.js';
 
 /** Maximum number of launches, and of kills, in one reconciliation of an app. */
-const MOST_AT_ONCE = 500;
+const MAX_ACTIONS_PER_APP = 500;
 
 /** Reconciles changed apps within `budget`. Returns whether any remain. */
-export function settle(context: Context, budget: number): boolean {
+export function reconcileChangedApps(context: ServicesContext, budget: number): boolean {
   let left = budget;
   do {
     for (const appId of context.changed) {
       if (left <= 0) return true;
       context.changed.delete(appId);
-      left -= 1 + lookAt(context, appId);
+      left -= 1 + reconcileOne(context, appId);
     }
     checkDeployments(context);
   } while (context.changed.size > 0);
@@ -32,35 +32,35 @@ export function settle(context: Context, budget: number): boolean {
 /**
  * Reconciles one app and returns the number of instances queued or stopped. The app is reconciled again if more remain.
  */
-function lookAt(context: Context, appId: string): number {
-  const book = context.books.book(appId);
-  if (book === undefined) {
+function reconcileOne(context: ServicesContext, appId: string): number {
+  const appEntry = context.books.book(appId);
+  if (appEntry === undefined) {
     context.placing.appChanged(context, appId);
     return 0;
   }
-  applyTimerSettings(context, book);
-  const isResident = hasPersistentVolumes(book.app.spec);
-  if (isResident) tidyResidents(context, book);
-  const { launch, end } = reconcileApp(book, MOST_AT_ONCE);
+  applyTimerSettings(context, appEntry);
+  const isResident = hasPersistentVolumes(appEntry.app.spec);
+  if (isResident) syncResidentInstances(context, appEntry);
+  const { launch, end } = reconcileApp(appEntry, MAX_ACTIONS_PER_APP);
   for (const { instance, why } of end) {
-    if (instance.phase === 'waiting') forget(context, book, instance, 'Killed');
-    else stop(context, book, { ...instance, isRetired: true }, why === 'deleted' ? 0 : drainMsOf(book));
+    if (instance.phase === 'waiting') removeInstance(context, appEntry, instance, 'Killed');
+    else stopInstance(context, appEntry, { ...instance, isRetired: true }, why === 'deleted' ? 0 : drainMsOf(appEntry));
   }
-  const added = isResident ? addResidents(context, book, launch) : addAll(context, book, launch);
-  if (book.app.isDeleting && book.instances.size === 0) removeApp(context, appId);
-  else advanceRollout(context, book);
+  const added = isResident ? queueResidentInstances(context, appEntry, launch) : addAll(context, appEntry, launch);
+  if (appEntry.app.isDeleting && appEntry.instances.size === 0) removeApp(context, appId);
+  else advanceRollout(context, appEntry);
   const done = end.length + added;
-  if (done === 0) book.losses = 0;
+  if (done === 0) appEntry.losses = 0;
   context.placing.appChanged(context, appId);
   return done;
 }
 
-function addAll(context: Context, book: AppBook, launch: Decision['launch']): number {
-  for (const { version, count } of launch) for (let i = 0; i < count; i++) addWaiting(context, book, version);
+function addAll(context: ServicesContext, appEntry: AppEntry, launch: ReconcileDecision['launch']): number {
+  for (const { version, count } of launch) for (let i = 0; i < count; i++) queueInstance(context, appEntry, version);
   return launch.reduce((sum, { count }) => sum + count, 0);
 }
 
-function checkDeployments(context: Context): void {
+function checkDeployments(context: ServicesContext): void {
   for (const { deploymentId } of context.endedRollouts.splice(0)) context.checked.add(deploymentId);
   for (const id of context.checked) {
     context.checked.delete(id);

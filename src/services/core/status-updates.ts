@@ -8,43 +8,43 @@
 import { failureCauseOf } from '../../wire/failure-cause.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isSingleInstance } from '../spec/app-traits.js';
-import type { AppBook } from './app-book.js';
+import type { AppEntry } from './app-book.js';
 import { agentCheckIndexOf } from './check-targets.js';
-import { containerFactsOf, findingsOf, haveAllSpoken, isEnding, statusOfAll, withStatus } from './containers.js';
-import type { Context } from './context.js';
+import { containerDetailsOf, podHealthReportsOf, haveAllContainersReported, isPodTerminating, aggregatePodStatus, withContainerStatus } from './containers.js';
+import type { ServicesContext } from './context.js';
 import { endedTasksOf, withEndedTasks } from './ended-tasks.js';
-import { handleHealth, judge, recordUnhealthyKill } from './health.js';
+import { handleHealth, updateReadiness, recordUnhealthyKill } from './health.js';
 import { storeApp } from './history.js';
 import { withImageNotices } from './image-notices.js';
-import { appIdOf, parseTaskId, type TaskName } from './instance-id.js';
-import { backOff, forget, orderKills, put, stop, waitAgain, watchStart } from './instances.js';
+import { appIdOf, parseTaskId, type ParsedTaskId } from './instance-id.js';
+import { requeueWithBackoff, removeInstance, queueKills, put, stopInstance, requeueInstance, startLaunchTimeout } from './instances.js';
 import { type Instance, taskIdsOf } from './model.js';
 import { beginProbes, endProbes } from './probes.js';
-import { hasEnded } from './rollouts.js';
-import { factsOf, isFailure, isOwnFault, type Meaning, meaningOf } from './statuses.js';
-import { tell, tellInstance, tellStatus } from './tell.js';
+import { hasRolloutEnded } from './rollouts.js';
+import { taskStatusDetailsOf, isFailure, isCausedByTask, type TaskStatusClass, classifyTaskStatus } from './statuses.js';
+import { publishEvent, publishInstanceChange, publishStatusUpdate } from './tell.js';
 import { breaksConstraintOnReturn } from './victims.js';
 
-export function handleStatus(context: Context, status: mesos.TaskStatus): void {
+export function handleStatus(context: ServicesContext, status: mesos.TaskStatus): void {
   const jobs = context.options.jobs;
   const taskId = status.task_id.value;
   const name = parseTaskId(taskId);
   if (name !== undefined) handleTask(context, name, status);
   else if (jobs?.owns(taskId) === true) jobs.status(status, context.jobsHost);
-  else endUnknown(context, status);
+  else handleUnknownTask(context, status);
   if (status.uuid !== undefined) context.outbox.push({ type: 'afterPersist', kind: 'acknowledge', status });
 }
 
-function handleTask(context: Context, { container, instanceId }: TaskName, status: mesos.TaskStatus): void {
+function handleTask(context: ServicesContext, { container, instanceId }: ParsedTaskId, status: mesos.TaskStatus): void {
   const book = context.books.book(appIdOf(instanceId));
   const instance = book?.instances.get(instanceId);
   if (book === undefined || instance === undefined || !taskIdsOf(instance).includes(status.task_id.value)) {
-    endUnknown(context, status);
+    handleUnknownTask(context, status);
     return;
   }
   // This incarnation is still waiting, so the scheduler believes that its ACCEPT was rejected.
   if (instance.phase === 'waiting') {
-    endUnknown(context, status);
+    handleUnknownTask(context, status);
     return;
   }
   if (container !== undefined) {
@@ -52,23 +52,23 @@ function handleTask(context: Context, { container, instanceId }: TaskName, statu
     return;
   }
   context.unanswered.delete(instanceId);
-  const meaning = meaningOf(status);
+  const meaning = classifyTaskStatus(status);
   if (instance.task?.state !== status.state)
-    tellStatus(context, { ...instance, task: factsOf(status, instance, context.now.unixMs) }, status);
-  if (meaning === 'ended') handleEnd(context, book, instance, status);
-  else handleLife(context, book, instance, status, meaning);
+    publishStatusUpdate(context, { ...instance, task: taskStatusDetailsOf(status, instance, context.now.unixMs) }, status);
+  if (meaning === 'ended') handleTerminal(context, book, instance, status);
+  else handleNonTerminal(context, book, instance, status, meaning);
 }
 
 /** Handles the status of a task without an instance, and kills the task if it is alive. */
-function endUnknown(context: Context, status: mesos.TaskStatus): void {
+function handleUnknownTask(context: ServicesContext, status: mesos.TaskStatus): void {
   const taskId = status.task_id.value;
-  const meaning = meaningOf(status);
+  const meaning = classifyTaskStatus(status);
   if (meaning === 'ended') {
     context.kills.ended(context, taskId);
     const instanceId = parseTaskId(taskId)?.instanceId;
     if (instanceId === undefined || context.books.instance(instanceId) !== undefined) return;
     const body = { instanceId, runSpecId: appIdOf(instanceId), condition: conditionOfEnd(status.state) };
-    tell(context, 'unknown_instance_terminated_event', body);
+    publishEvent(context, 'unknown_instance_terminated_event', body);
     return;
   }
   if (meaning === 'unreachable') {
@@ -80,27 +80,27 @@ function endUnknown(context: Context, status: mesos.TaskStatus): void {
   context.kills.order({ taskId, agentId: status.agent_id?.value });
 }
 
-function handleLife(
-  context: Context,
-  book: AppBook,
+function handleNonTerminal(
+  context: ServicesContext,
+  book: AppEntry,
   before: Instance,
   status: mesos.TaskStatus,
-  meaning: Meaning,
+  meaning: TaskStatusClass,
 ): void {
-  const task = factsOf(status, before, context.now.unixMs);
+  const task = taskStatusDetailsOf(status, before, context.now.unixMs);
   const after = { ...before, task, place: withImageNotices(before.place, status) };
   if (before.phase === 'stopping') {
     if (meaning === 'unreachable') loseStopping(context, book, after, status);
     else put(context, book, after);
   } else if (meaning === 'unreachable') becomeUnreachable(context, book, after, status);
-  else if (isDisplaced(book, before)) stop(context, book, { ...after, phase: 'running', isRetired: true }, 0);
-  else if (meaning === 'coming') handleComing(context, book, after);
+  else if (isDisplaced(book, before)) stopInstance(context, book, { ...after, phase: 'running', isRetired: true }, 0);
+  else if (meaning === 'coming') handleStarting(context, book, after);
   else handleRunning(context, book, before, after, status);
   if (meaning !== 'unreachable') book.storedAsUnreachable.delete(before.id);
 }
 
 /** True if the instance was unreachable, and others have taken what its constraints allow. It serves no requests yet, so it is the one to stop. */
-function isDisplaced(book: AppBook, instance: Instance): boolean {
+function isDisplaced(book: AppEntry, instance: Instance): boolean {
   const wasUnreachable = book.storedAsUnreachable.has(instance.id) && instance.task === undefined;
   if (!wasUnreachable && instance.phase !== 'unreachable' && instance.phase !== 'replaced') return false;
   const spec = book.appOf(instance.version)?.spec;
@@ -108,14 +108,14 @@ function isDisplaced(book: AppBook, instance: Instance): boolean {
 }
 
 /** Every update restarts the launch timeout: the agent repeats TASK_STARTING while a download makes progress. */
-function handleComing(context: Context, book: AppBook, instance: Instance): void {
+function handleStarting(context: ServicesContext, book: AppEntry, instance: Instance): void {
   const phaseSince = instance.phase === 'starting' ? instance.phaseSince : context.now.unixMs;
-  watchStart(context, book, put(context, book, { ...instance, phase: 'starting', phaseSince }));
+  startLaunchTimeout(context, book, put(context, book, { ...instance, phase: 'starting', phaseSince }));
 }
 
 function handleRunning(
-  context: Context,
-  book: AppBook,
+  context: ServicesContext,
+  book: AppEntry,
   before: Instance,
   after: Instance,
   status: mesos.TaskStatus,
@@ -129,17 +129,17 @@ function handleRunning(
   const check = spec === undefined ? -1 : agentCheckIndexOf(spec, running.place);
   if (spec !== undefined && check !== -1 && status.healthy !== undefined)
     handleHealth(context, book, running, spec, { check, isGood: status.healthy, cause: status.message });
-  else judge(context, book, running);
+  else updateReadiness(context, book, running);
 }
 
 /** Moves an instance to `running` and starts its health checks, plus its readiness check during a rollout. */
-function becomeRunning(context: Context, book: AppBook, before: Instance, after: Instance): Instance {
-  context.letSleep(after.id);
+function becomeRunning(context: ServicesContext, book: AppEntry, before: Instance, after: Instance): Instance {
+  context.cancelInstanceTimer(after.id);
   book.delays.ran(after.version);
   book.runningSinceMs.set(after.id, context.now.monotonicMs);
   const app = book.appOf(after.version);
   const [readiness] = app?.spec.readinessChecks ?? [];
-  const isDeploying = app?.isUnproven === true || (book.rollout?.to === after.version && !hasEnded(book.rollout));
+  const isDeploying = app?.isUnproven === true || (book.rollout?.to === after.version && !hasRolloutEnded(book.rollout));
   const isAwaited =
     readiness !== undefined && isDeploying && after.readiness === undefined && after.hasBeenReady !== true;
   const running = put(context, book, {
@@ -158,28 +158,28 @@ function becomeRunning(context: Context, book: AppBook, before: Instance, after:
 
 /** Handles the status of a pod container by applying the pod's aggregate status to the instance. */
 function handleContainer(
-  context: Context,
-  book: AppBook,
+  context: ServicesContext,
+  book: AppEntry,
   before: Instance,
   name: string,
   status: mesos.TaskStatus,
 ): void {
-  const instance = withStatus(before, name, status, context.now.unixMs);
-  const isOver = meaningOf(status) === 'ended';
-  if (haveAllSpoken(instance)) context.unanswered.delete(instance.id);
+  const instance = withContainerStatus(before, name, status, context.now.unixMs);
+  const isOver = classifyTaskStatus(status) === 'ended';
+  if (haveAllContainersReported(instance)) context.unanswered.delete(instance.id);
   if (isOver) context.kills.ended(context, status.task_id.value);
-  if (containerFactsOf(before, name)?.state !== status.state)
-    tellStatus(context, { ...instance, task: containerFactsOf(instance, name) }, status);
-  const whole = statusOfAll(instance, status);
-  const meaning = whole && meaningOf(whole);
+  if (containerDetailsOf(before, name)?.state !== status.state)
+    publishStatusUpdate(context, { ...instance, task: containerDetailsOf(instance, name) }, status);
+  const whole = aggregatePodStatus(instance, status);
+  const meaning = whole && classifyTaskStatus(whole);
   if (whole !== undefined && meaning === 'ended') {
-    handleEnd(context, book, instance, whole);
+    handleTerminal(context, book, instance, whole);
     return;
   }
-  if (isEnding(instance) && meaning !== 'unreachable') endOthers(context, book, instance, status);
+  if (isPodTerminating(instance) && meaning !== 'unreachable') killRemainingContainers(context, book, instance, status);
   else if (whole === undefined) put(context, book, instance);
-  else handleLife(context, book, instance, whole, meaningOf(whole));
-  judgeContainers(context, book, instance.id, name);
+  else handleNonTerminal(context, book, instance, whole, classifyTaskStatus(whole));
+  updateContainerHealth(context, book, instance.id, name);
   const after = book.instances.get(instance.id);
   if (isOver && after !== undefined) context.outbox.put({ kind: 'instance', instance: after });
 }
@@ -188,37 +188,37 @@ function handleContainer(
  * Kills the remaining containers of a failed pod. The pod restarts only after all have exited, because they hold its
  * ports and may write to shared volumes.
  */
-function endOthers(context: Context, book: AppBook, instance: Instance, status: mesos.TaskStatus): void {
-  const isBack = (instance.phase === 'unreachable' || instance.phase === 'replaced') && meaningOf(status) !== 'ended';
+function killRemainingContainers(context: ServicesContext, book: AppEntry, instance: Instance, status: mesos.TaskStatus): void {
+  const isBack = (instance.phase === 'unreachable' || instance.phase === 'replaced') && classifyTaskStatus(status) !== 'ended';
   const phase = isBack ? 'running' : instance.phase;
   // Cancel the timer, which would otherwise expunge the instance or mark it ready.
-  if (phase === 'running') context.letSleep(instance.id);
-  const task = factsOf({ ...status, state: 'TASK_KILLING' }, instance, context.now.unixMs);
-  orderKills(context, book, put(context, book, { ...instance, phase, task, isReady: false }));
+  if (phase === 'running') context.cancelInstanceTimer(instance.id);
+  const task = taskStatusDetailsOf({ ...status, state: 'TASK_KILLING' }, instance, context.now.unixMs);
+  queueKills(context, book, put(context, book, { ...instance, phase, task, isReady: false }));
 }
 
-function judgeContainers(context: Context, book: AppBook, id: string, speaker: string): void {
+function updateContainerHealth(context: ServicesContext, book: AppEntry, id: string, reportingContainer: string): void {
   const instance = book.instances.get(id);
-  if (instance?.phase !== 'running' || instance.task === undefined || isEnding(instance)) return;
+  if (instance?.phase !== 'running' || instance.task === undefined || isPodTerminating(instance)) return;
   const spec = book.appOf(instance.version)?.spec;
   if (spec === undefined) return;
-  for (const finding of findingsOf(instance, spec, speaker))
+  for (const finding of podHealthReportsOf(instance, spec, reportingContainer))
     handleHealth(context, book, book.instances.get(id) ?? instance, spec, finding);
 }
 
 /* ---------------------------------------------------------------- unreachable */
 
 /** A single-instance app must not start again while this task may still run, so it keeps the instance and repeats the KILL. */
-function loseStopping(context: Context, book: AppBook, instance: Instance, status: mesos.TaskStatus): void {
+function loseStopping(context: ServicesContext, book: AppEntry, instance: Instance, status: mesos.TaskStatus): void {
   if (!isSingleInstance(book.app.spec) || book.app.isDeleting) {
-    forget(context, book, instance, 'Unreachable');
+    removeInstance(context, book, instance, 'Unreachable');
     return;
   }
-  orderKills(context, book, instance);
+  queueKills(context, book, instance);
   becomeUnreachable(context, book, { ...instance, isRetired: undefined }, status);
 }
 
-function becomeUnreachable(context: Context, book: AppBook, instance: Instance, status: mesos.TaskStatus): void {
+function becomeUnreachable(context: ServicesContext, book: AppEntry, instance: Instance, status: mesos.TaskStatus): void {
   if (instance.phase === 'unreachable' || instance.phase === 'replaced') {
     put(context, book, instance);
     return;
@@ -232,22 +232,22 @@ function becomeUnreachable(context: Context, book: AppBook, instance: Instance, 
 }
 
 /** Sets the timers of `unreachableStrategy` for an instance that is unreachable or already replaced. */
-export function watchUnreachable(context: Context, book: AppBook, silent: Instance): void {
-  context.letSleep(silent.id);
+export function watchUnreachable(context: ServicesContext, book: AppEntry, silent: Instance): void {
+  context.cancelInstanceTimer(silent.id);
   const strategy = book.app.spec.unreachableStrategy;
   if (strategy === 'disabled') return;
   const { inactiveAfterSeconds, expungeAfterSeconds } = strategy;
   const passed = Math.max(0, context.now.unixMs - silent.phaseSince);
   const expunge = (): void => {
     const current = book.instances.get(silent.id);
-    if (current !== undefined) giveUp(context, book, current, current.phase === 'unreachable');
+    if (current !== undefined) expungeInstance(context, book, current, current.phase === 'unreachable');
   };
   const replace = (): void => {
     const current = book.instances.get(silent.id);
     if (current === undefined) return;
     book.losses++;
     put(context, book, { ...current, phase: 'replaced' });
-    context.wake(silent.id, expungeAfterSeconds * 1000 - passed - waitMs, expunge);
+    context.setInstanceTimer(silent.id, expungeAfterSeconds * 1000 - passed - waitMs, expunge);
   };
   const waitMs = Math.max(0, inactiveAfterSeconds * 1000 - passed);
   if (silent.phase === 'replaced') afterwards(context, silent.id, expungeAfterSeconds * 1000 - passed, expunge);
@@ -255,35 +255,35 @@ export function watchUnreachable(context: Context, book: AppBook, silent: Instan
   else afterwards(context, silent.id, waitMs, replace);
 }
 
-function afterwards(context: Context, instanceId: string, delayMs: number, run: () => void): void {
-  if (delayMs > 0) context.wake(instanceId, delayMs, run);
+function afterwards(context: ServicesContext, instanceId: string, delayMs: number, run: () => void): void {
+  if (delayMs > 0) context.setInstanceTimer(instanceId, delayMs, run);
   else run();
 }
 
 /** Expunges an unreachable instance. If its task returns, it is killed as unknown. */
-function giveUp(context: Context, book: AppBook, instance: Instance, isLoss: boolean): void {
+function expungeInstance(context: ServicesContext, book: AppEntry, instance: Instance, isLoss: boolean): void {
   if (isLoss) book.losses++;
-  forget(context, book, instance, 'Unreachable');
+  removeInstance(context, book, instance, 'Unreachable');
 }
 
 /* ---------------------------------------------------------------- the end of a task */
 
-function handleEnd(context: Context, book: AppBook, instance: Instance, status: mesos.TaskStatus): void {
-  const ended = { ...instance, task: factsOf(status, instance, context.now.unixMs) };
+function handleTerminal(context: ServicesContext, book: AppEntry, instance: Instance, status: mesos.TaskStatus): void {
+  const ended = { ...instance, task: taskStatusDetailsOf(status, instance, context.now.unixMs) };
   if (instance.phase !== 'stopping') rememberFailure(context, book, ended, status);
   book.endedTasks = withEndedTasks(book.endedTasks, endedTasksOf(instance, status, context.now.unixMs));
   storeApp(context, book);
   const spec = book.appOf(instance.version)?.spec;
   if (instance.phase === 'stopping' || instance.phase === 'replaced' || spec === undefined) {
-    forget(context, book, ended, conditionOfEnd(status.state));
+    removeInstance(context, book, ended, conditionOfEnd(status.state));
     return;
   }
-  tellInstance(context, ended, conditionOfEnd(status.state));
-  if (isOwnFault(status)) backOff(context, book, ended, spec);
-  else waitAgain(context, book, ended, undefined);
+  publishInstanceChange(context, ended, conditionOfEnd(status.state));
+  if (isCausedByTask(status)) requeueWithBackoff(context, book, ended, spec);
+  else requeueInstance(context, book, ended, undefined);
 }
 
-function rememberFailure(context: Context, book: AppBook, instance: Instance, status: mesos.TaskStatus): void {
+function rememberFailure(context: ServicesContext, book: AppEntry, instance: Instance, status: mesos.TaskStatus): void {
   const isUnhealthy = status.healthy === false || instance.containers?.some(({ isHealthy }) => isHealthy === false);
   if (status.state === 'TASK_KILLED' && isUnhealthy === true)
     recordUnhealthyKill(context, book, instance, status.task_id.value);

@@ -1,10 +1,10 @@
 /** Classifies task status updates, independently of which master sent them. */
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isTerminal } from '../../wire/task-state.js';
-import type { ContainerFacts, Instance, TaskFacts } from './model.js';
+import type { ContainerStatusDetails, Instance, TaskStatusDetails } from './model.js';
 import { agentLocalAddressesIn } from './task-addresses.js';
 
-export type Meaning = 'coming' | 'running' | 'unreachable' | 'ended';
+export type TaskStatusClass = 'coming' | 'running' | 'unreachable' | 'ended';
 
 /**
  * Reasons of TASK_LOST after which the task may still run. REASON_AGENT_REMOVED is not one of them: a PARTITION_AWARE framework gets it with
@@ -15,14 +15,14 @@ const MAY_COME_BACK: ReadonlySet<mesos.TaskStatus_Reason | undefined> = new Set<
   'REASON_AGENT_DISCONNECTED',
 ]);
 
-export function meaningOf({ state, reason }: Pick<ContainerFacts, 'state' | 'reason'>): Meaning {
+export function classifyTaskStatus({ state, reason }: Pick<ContainerStatusDetails, 'state' | 'reason'>): TaskStatusClass {
   if (state === 'TASK_UNREACHABLE') return 'unreachable';
   if (state === 'TASK_LOST' && MAY_COME_BACK.has(reason)) return 'unreachable';
   if (isTerminal(state) || state === 'TASK_UNKNOWN') return 'ended';
   return state === 'TASK_STAGING' || state === 'TASK_STARTING' ? 'coming' : 'running';
 }
 
-const NO_FAULT: ReadonlySet<mesos.TaskState> = new Set<mesos.TaskState>([
+const EXTERNAL_STATES: ReadonlySet<mesos.TaskState> = new Set<mesos.TaskState>([
   'TASK_KILLED',
   'TASK_LOST',
   'TASK_GONE',
@@ -30,7 +30,7 @@ const NO_FAULT: ReadonlySet<mesos.TaskState> = new Set<mesos.TaskState>([
   'TASK_UNKNOWN',
 ]);
 
-const OF_THE_AGENT: ReadonlySet<mesos.TaskStatus_Reason | undefined> = new Set<mesos.TaskStatus_Reason>([
+const AGENT_REASONS: ReadonlySet<mesos.TaskStatus_Reason | undefined> = new Set<mesos.TaskStatus_Reason>([
   'REASON_AGENT_DRAINING',
   'REASON_AGENT_RESTARTED',
   'REASON_AGENT_DISCONNECTED',
@@ -38,8 +38,8 @@ const OF_THE_AGENT: ReadonlySet<mesos.TaskStatus_Reason | undefined> = new Set<m
 ]);
 
 /** Whether the task itself caused its termination, so that an immediate restart would probably fail too. */
-export function isOwnFault({ state, reason }: mesos.TaskStatus): boolean {
-  return !NO_FAULT.has(state) && !OF_THE_AGENT.has(reason);
+export function isCausedByTask({ state, reason }: mesos.TaskStatus): boolean {
+  return !EXTERNAL_STATES.has(state) && !AGENT_REASONS.has(reason);
 }
 
 const FAILURES: ReadonlySet<mesos.TaskState> = new Set<mesos.TaskState>([
@@ -61,14 +61,14 @@ export function isFailure(state: mesos.TaskState): boolean {
  * Builds the task details from a status update. If the update has no usable timestamp, as in reconciliation, the launch
  * time is used.
  */
-export function factsOf(
+export function taskStatusDetailsOf(
   status: mesos.TaskStatus,
   { task: before, place }: Pick<Instance, 'task' | 'place'>,
   at: number,
-): TaskFacts {
+): TaskStatusDetails {
   const { state, message, check_status, container_status, reason, timestamp } = status;
-  const isNews = reason !== 'REASON_RECONCILIATION' && timestamp !== undefined;
-  const toldAt = isNews ? timestamp * 1000 : (place?.launchedAt ?? at);
+  const hasEventTime = reason !== 'REASON_RECONCILIATION' && timestamp !== undefined;
+  const reportedAt = hasEventTime ? timestamp * 1000 : (place?.launchedAt ?? at);
   const isRunning = state === 'TASK_RUNNING';
   const addresses = container_status?.network_infos?.flatMap(({ ip_addresses }) =>
     (ip_addresses ?? []).flatMap(({ ip_address, protocol }) =>
@@ -77,8 +77,8 @@ export function factsOf(
   );
   return {
     state,
-    stagedAt: before?.stagedAt ?? toldAt,
-    startedAt: before?.startedAt ?? (isRunning ? toldAt : undefined),
+    stagedAt: before?.stagedAt ?? reportedAt,
+    startedAt: before?.startedAt ?? (isRunning ? reportedAt : undefined),
     addresses: addresses ?? before?.addresses ?? [],
     agentLocalAddresses: addresses === undefined ? before?.agentLocalAddresses : agentLocalAddressesIn(status),
     message,

@@ -5,12 +5,12 @@
  * its previous task has ended, was given up under `unreachableStrategy`, or was killed by an operator while it was unreachable.
  */
 import { isSingleInstance } from '../spec/app-traits.js';
-import { type Census, countLive, LIVE, type Standings } from './census.js';
+import { type InstanceIndex, countLive, LIVE_STATUSES, type InstancesByStatus } from './census.js';
 import type { App } from './model.js';
-import type { Decision } from './reconcile-app.js';
+import type { ReconcileDecision } from './reconcile-app.js';
 import { byAge } from './victims.js';
 
-export function stopBeforeStart(app: App, census: Census, decision: Decision): Decision {
+export function stopBeforeStart(app: App, census: InstanceIndex, decision: ReconcileDecision): ReconcileDecision {
   if (isSingleInstance(app.spec)) return limitToOneTask(app, census, decision);
   const launch = decision.launch.map(({ version, count }) => {
     const restarting = countRestarting(census.of(version));
@@ -29,12 +29,12 @@ export function stopBeforeStart(app: App, census: Census, decision: Decision): D
  * A launch can already be waiting when its reason goes away, for example when maintenance is cancelled or the app is scaled down.
  * It must not take the place of an instance that restarts.
  */
-function withdrawEarlyLaunches({ spec, lastConfigChangeAt }: App, census: Census, { end }: Decision): Decision['end'] {
+function withdrawEarlyLaunches({ spec, lastConfigChangeAt }: App, census: InstanceIndex, { end }: ReconcileDecision): ReconcileDecision['end'] {
   const current = census.of(lastConfigChangeAt);
   const restarting = countRestarting(current);
   if (current.waiting.size === 0 || restarting === 0 || countLive(current) + restarting <= spec.instances) return [];
   const ended = new Set(end.map(({ instance }) => instance));
-  const staying = LIVE.flatMap((standing) => [...current[standing].values()]).filter((it) => !ended.has(it));
+  const staying = LIVE_STATUSES.flatMap((standing) => [...current[standing].values()]).filter((it) => !ended.has(it));
   const excess = Math.min(restarting, staying.length + restarting - spec.instances);
   return staying
     .filter(({ phase }) => phase === 'waiting')
@@ -44,13 +44,13 @@ function withdrawEarlyLaunches({ spec, lastConfigChangeAt }: App, census: Census
 }
 
 /** Counts the stopping instances that launch again when their task has ended. */
-export function countRestarting({ stopping }: Standings): number {
+export function countRestarting({ stopping }: InstancesByStatus): number {
   let restarting = 0;
   for (const { isRetired } of stopping.values()) if (isRetired !== true) restarting++;
   return restarting;
 }
 
-function limitToOneTask({ lastConfigChangeAt }: App, census: Census, decision: Decision): Decision {
+function limitToOneTask({ lastConfigChangeAt }: App, census: InstanceIndex, decision: ReconcileDecision): ReconcileDecision {
   // An unreachable task cannot be stopped, only forgotten, and it may still be running.
   const end = decision.end.filter(({ instance }) => instance.phase !== 'unreachable');
   let tasks = 0;

@@ -6,25 +6,25 @@
  */
 
 import { loadArchiveEntry, markArchiveStart } from './archive.js';
-import { askAgainMs } from './ask-again.js';
+import { reconcileRetryDelayMs } from './ask-again.js';
 import { hasSchedulerProtocol } from './check-targets.js';
-import type { Context } from './context.js';
+import type { ServicesContext } from './context.js';
 import { healthChecksOf } from './image-notices.js';
 import { inferHealth } from './inferred-health.js';
-import { drainMsOf, killLater } from './instances.js';
+import { drainMsOf, killAfterDrain } from './instances.js';
 import { type HealthResult, type Instance, taskIdsOf } from './model.js';
 import type { StoredRecord, TaskToReconcile } from './protocol.js';
 import { loadReservation } from './reservations.js';
-import { beginRollout, hasEnded } from './rollouts.js';
-import { tell } from './tell.js';
+import { beginRollout, hasRolloutEnded } from './rollouts.js';
+import { publishEvent } from './tell.js';
 import { probeUnconfirmed } from './unconfirmed-tasks.js';
 
 /** Maximum number of tasks per RECONCILE call and per step. */
-const TASKS_OF_A_CALL = 1000;
+const TASKS_PER_CALL = 1000;
 /** Health result assumed for an instance stored as ready. It has no success time, so the grace period applies again. */
-const GOOD: HealthResult = { isAlive: true, consecutiveFailures: 0 };
+const ASSUMED_HEALTHY: HealthResult = { isAlive: true, consecutiveFailures: 0 };
 
-export function load(context: Context, records: readonly StoredRecord[], hasMore: boolean): void {
+export function load(context: ServicesContext, records: readonly StoredRecord[], hasMore: boolean): void {
   const { books, jobRecords } = context;
   // Load apps before their histories, and both before instances.
   for (const record of records) if (record.kind === 'app') loadApp(context, record);
@@ -39,7 +39,7 @@ export function load(context: Context, records: readonly StoredRecord[], hasMore
         break;
       case 'group':
         books.groups.set(record.group.id, record.group);
-        context.sawVersion(record.group.version);
+        context.observeVersion(record.group.version);
         break;
       case 'instance':
         loadInstance(context, record.instance);
@@ -63,17 +63,17 @@ export function load(context: Context, records: readonly StoredRecord[], hasMore
   books.isLoaded = true;
 }
 
-function loadApp(context: Context, record: Extract<StoredRecord, { readonly kind: 'app' }>): void {
+function loadApp(context: ServicesContext, record: Extract<StoredRecord, { readonly kind: 'app' }>): void {
   const { app, endedTasks = [], lastFailure, rollout } = record;
-  const book = context.books.setApp(app);
+  const appEntry = context.books.setApp(app);
   if (app.isUnproven === undefined && app.version > context.newestLegacyVersion)
     context.newestLegacyVersion = app.version;
-  book.endedTasks = endedTasks;
-  book.lastFailure = lastFailure;
+  appEntry.endedTasks = endedTasks;
+  appEntry.lastFailure = lastFailure;
   if (!app.isDeleting) context.books.servicePorts.add(app.spec);
-  context.sawVersion(app.version);
+  context.observeVersion(app.version);
   // An ended rollout keeps its time, which the problem list reports.
-  book.rollout = rollout === undefined || hasEnded(rollout) ? rollout : { ...rollout, progressAt: context.now.unixMs };
+  appEntry.rollout = rollout === undefined || hasRolloutEnded(rollout) ? rollout : { ...rollout, progressAt: context.now.unixMs };
   context.changed.add(app.spec.id);
 }
 
@@ -81,21 +81,21 @@ function loadApp(context: Context, record: Extract<StoredRecord, { readonly kind
  * Starts blocked rollouts whose deployment is missing, which a partly stored multi-write request can cause. Those of a
  * failed deployment have a `reason` and stay blocked.
  */
-function beginOrphans(context: Context): void {
+function beginOrphans(context: ServicesContext): void {
   for (const appId of context.books.apps.keys()) {
-    const book = context.books.book(appId);
-    const rollout = book?.rollout;
-    if (book === undefined || rollout?.state !== 'blocked' || rollout.reason !== undefined) continue;
-    if (!context.books.deployments.has(rollout.deploymentId)) beginRollout(context, book, rollout);
+    const appEntry = context.books.book(appId);
+    const rollout = appEntry?.rollout;
+    if (appEntry === undefined || rollout?.state !== 'blocked' || rollout.reason !== undefined) continue;
+    if (!context.books.deployments.has(rollout.deploymentId)) beginRollout(context, appEntry, rollout);
   }
 }
 
 function loadVersions(
-  context: Context,
+  context: ServicesContext,
   { appId, archived, versions }: Extract<StoredRecord, { readonly kind: 'versions' }>,
 ): void {
-  const book = context.books.book(appId);
-  if (book !== undefined) book.older = versions;
+  const appEntry = context.books.book(appId);
+  if (appEntry !== undefined) appEntry.older = versions;
   if (archived !== undefined) loadArchiveEntry(context, appId, { ...archived, versions });
 }
 
@@ -103,48 +103,48 @@ function loadVersions(
  * Loads an instance. A placed one is assumed to be running until a status update arrives, and a ready one stays ready
  * until a check fails.
  */
-function loadInstance(context: Context, stored: Instance): void {
+function loadInstance(context: ServicesContext, stored: Instance): void {
   const { id, appId, incarnation, version, phase, phaseSince, place, ends, notBefore, isReady, isReplacement } = stored;
-  const book = context.books.book(appId);
-  if (book === undefined) {
+  const appEntry = context.books.book(appId);
+  if (appEntry === undefined) {
     // The app has been removed, so this instance record is a leftover.
     context.outbox.remove({ kind: 'instance', appId, id });
     return;
   }
-  const isResting = phase === 'waiting' || phase === 'stopping';
-  const checks = healthChecksOf(book.appOf(version)?.spec, place);
+  const keepsPhase = phase === 'waiting' || phase === 'stopping';
+  const checks = healthChecksOf(appEntry.appOf(version)?.spec, place);
   const hasBeenReady = isReady || stored.hasBeenReady;
-  if (!isResting && hasBeenReady === true && checks.some(hasSchedulerProtocol)) context.books.probed.inherit(id);
-  if (phase === 'unreachable' || phase === 'replaced') book.storedAsUnreachable.add(id);
-  book.replace({
+  if (!keepsPhase && hasBeenReady === true && checks.some(hasSchedulerProtocol)) context.books.probed.inherit(id);
+  if (phase === 'unreachable' || phase === 'replaced') appEntry.storedAsUnreachable.add(id);
+  appEntry.replace({
     id,
     appId,
     incarnation,
     version,
-    phase: isResting ? phase : 'running',
+    phase: keepsPhase ? phase : 'running',
     phaseSince,
     place,
     ends,
     notBefore,
     isReplacement,
     isRetired: stored.isRetired,
-    health: isReady ? checks.map(() => GOOD) : [],
+    health: isReady ? checks.map(() => ASSUMED_HEALTHY) : [],
     isHealthy: isReady || undefined,
     hasBeenReady,
     isReady,
   });
   context.changed.add(appId);
-  if (phase === 'stopping') killLater(context, book, stored, drainMsOf(book));
+  if (phase === 'stopping') killAfterDrain(context, appEntry, stored, drainMsOf(appEntry));
 }
 
 /** Handles SUBSCRIBED: stores the framework id, and restarts placement, kills and reconciliation. */
-export function handleConnected(context: Context, frameworkId: string, region: string | undefined): void {
+export function handleConnected(context: ServicesContext, frameworkId: string, region: string | undefined): void {
   const { books, outbox } = context;
   const isFirst = books.framework.id !== frameworkId;
   if (isFirst) outbox.put({ kind: 'framework', id: frameworkId });
   books.framework = { id: frameworkId, isConnected: true };
   books.region = region;
-  tell(context, isFirst ? 'scheduler_registered_event' : 'scheduler_reregistered_event', { frameworkId });
+  publishEvent(context, isFirst ? 'scheduler_registered_event' : 'scheduler_reregistered_event', { frameworkId });
   reviewRollouts(context);
   context.placing.restart();
   context.kills.restart(context);
@@ -153,70 +153,70 @@ export function handleConnected(context: Context, frameworkId: string, region: s
   context.works.begin('reconcile', reconcileAll(context));
 }
 
-export function handleDisconnected(context: Context): void {
+export function handleDisconnected(context: ServicesContext): void {
   const { books, placing } = context;
   if (!books.framework.isConnected) return;
   books.framework = { id: books.framework.id, isConnected: false };
   placing.restart();
   reviewRollouts(context);
-  tell(context, 'scheduler_disconnected_event', {});
+  publishEvent(context, 'scheduler_disconnected_event', {});
 }
 
 /** The deadline of a rollout runs only while the scheduler is connected. */
-function reviewRollouts({ books, changed }: Context): void {
+function reviewRollouts({ books, changed }: ServicesContext): void {
   for (const appId of books.apps.keys()) if (books.rolloutOf(appId) !== undefined) changed.add(appId);
 }
 
-function* reconcileAll(context: Context): Generator<void, void> {
+function* reconcileAll(context: ServicesContext): Generator<void, void> {
   context.unanswered.clear();
   let seen = 0;
   for (const appId of context.books.apps.keys())
     for (const { id, place } of context.books.instancesOf(appId).values()) {
       if (place !== undefined) context.unanswered.add(id);
-      if (++seen % TASKS_OF_A_CALL === 0) yield;
+      if (++seen % TASKS_PER_CALL === 0) yield;
     }
-  yield* ask(context, context.options.jobs?.tasksToReconcile() ?? []);
-  yield* askUnanswered(context);
+  yield* reconcileTasks(context, context.options.jobs?.tasksToReconcile() ?? []);
+  yield* reconcileUnanswered(context);
   context.outbox.push({ type: 'now', kind: 'reconcile', tasks: [] });
-  askAgain(context, 0);
+  scheduleRetry(context, 0);
 }
 
-function* ask(context: Context, tasks: readonly TaskToReconcile[]): Generator<void, void> {
-  for (let at = 0; at < tasks.length; at += TASKS_OF_A_CALL) {
-    context.outbox.push({ type: 'now', kind: 'reconcile', tasks: tasks.slice(at, at + TASKS_OF_A_CALL) });
+function* reconcileTasks(context: ServicesContext, tasks: readonly TaskToReconcile[]): Generator<void, void> {
+  for (let at = 0; at < tasks.length; at += TASKS_PER_CALL) {
+    context.outbox.push({ type: 'now', kind: 'reconcile', tasks: tasks.slice(at, at + TASKS_PER_CALL) });
     yield;
   }
 }
 
-function* askUnanswered(context: Context): Generator<void, void> {
+function* reconcileUnanswered(context: ServicesContext): Generator<void, void> {
   let tasks: TaskToReconcile[] = [];
   for (const id of context.unanswered) {
     const instance = context.books.instance(id);
     if (instance?.place === undefined) context.unanswered.delete(id);
     else for (const taskId of taskIdsOf(instance)) tasks.push({ taskId, agentId: instance.place.agentId });
-    if (tasks.length < TASKS_OF_A_CALL) continue;
-    yield* ask(context, tasks);
+    if (tasks.length < TASKS_PER_CALL) continue;
+    yield* reconcileTasks(context, tasks);
     tasks = [];
   }
-  yield* ask(context, tasks);
+  yield* reconcileTasks(context, tasks);
 }
 
-function* askOnce(context: Context, nextRound: number): Generator<void, void> {
+function* retryReconciliation(context: ServicesContext, nextRound: number): Generator<void, void> {
   if (nextRound === 1) yield* probeUnconfirmed(context);
-  yield* askUnanswered(context);
-  askAgain(context, nextRound);
+  yield* reconcileUnanswered(context);
+  scheduleRetry(context, nextRound);
 }
 
 /**
  * Schedules another reconciliation of unanswered tasks. The master does not answer for agents that may still
  * re-register.
  */
-function askAgain(context: Context, round: number): void {
+function scheduleRetry(context: ServicesContext, round: number): void {
   const { id } = context.books.framework;
   context.timers.cancel(context.asksAgain);
-  context.asksAgain = context.after(askAgainMs(round), () => {
+  context.asksAgain = context.after(reconcileRetryDelayMs(round), () => {
     const { framework } = context.books;
     if (!framework.isConnected || framework.id !== id || context.unanswered.size === 0) return;
-    context.works.begin('reconcile', askOnce(context, round + 1));
+    context.works.begin('reconcile', retryReconciliation(context, round + 1));
   });
 }

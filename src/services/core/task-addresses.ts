@@ -8,7 +8,7 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import { isAgentLocalNetwork, SCOPE_LABEL, scopeOf } from '../../wire/network-scope.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { isOnHostNetwork } from '../spec/app-traits.js';
-import type { Instance, TaskFacts } from './model.js';
+import type { Instance, TaskStatusDetails } from './model.js';
 
 export interface TaskEndpoint {
   readonly host: string;
@@ -34,7 +34,7 @@ export function agentLocalAddressesIn({ container_status }: mesos.TaskStatus): r
  * Returns the task's own addresses that other machines can reach. An empty list means that the task is reached through its agent. Undefined means
  * that no status update has reported the addresses yet.
  */
-export function routableAddressesOf(spec: AppSpec, task: TaskFacts | undefined): readonly string[] | undefined {
+export function routableAddressesOf(spec: AppSpec, task: TaskStatusDetails | undefined): readonly string[] | undefined {
   if (isOnHostNetwork(spec) || isOnAgentLocalNetwork(spec)) return [];
   return task?.addresses.map(({ ipAddress }) => ipAddress).filter((ip) => !task.agentLocalAddresses?.includes(ip));
 }

@@ -1,27 +1,27 @@
 /** Publishes events to the event streams, with Marathon's names and fields. Rollout events are a mesoctl extension. */
 import type * as mesos from '../../wire/gen/mesos.js';
-import { conditionOf } from './condition.js';
-import type { Context } from './context.js';
+import { marathonConditionOf } from './condition.js';
+import type { ServicesContext } from './context.js';
 import type { Deployment, Instance, Rollout } from './model.js';
 import { isPodIn, writeStep } from './pod-actions.js';
-import type { Told } from './protocol.js';
+import type { PublishedEvent } from './protocol.js';
 
 type Body = Readonly<Record<string, unknown>>;
 
 /** An event whose body names an app in `appId` or `runSpecId` goes to the readers who may see that app. */
-export function tell(context: Context, type: string, body: Body, isOurs = false): void {
+export function publishEvent(context: ServicesContext, type: string, body: Body, isOurs = false): void {
   const spec = context.books.apps.get(String(body.appId ?? body.runSpecId))?.spec;
   publish(context, { isOurs, type, body, subjects: spec && [spec] });
 }
 
-function publish(context: Context, event: Omit<Told, 'at'>): void {
+function publish(context: ServicesContext, event: Omit<PublishedEvent, 'at'>): void {
   context.outbox.push({ type: 'afterPersist', kind: 'tell', event: { ...event, at: context.now.unixMs } });
 }
 
 /** Publishes `instance_changed_event`. Pass `condition` for a terminal condition, which no phase represents. */
-export function tellInstance(context: Context, instance: Instance, condition: string = conditionOf(instance)): void {
+export function publishInstanceChange(context: ServicesContext, instance: Instance, condition: string = marathonConditionOf(instance)): void {
   const { id, appId, version, place } = instance;
-  tell(context, 'instance_changed_event', {
+  publishEvent(context, 'instance_changed_event', {
     instanceId: id,
     condition,
     runSpecId: appId,
@@ -31,9 +31,9 @@ export function tellInstance(context: Context, instance: Instance, condition: st
   });
 }
 
-export function tellStatus(context: Context, instance: Instance, status: mesos.TaskStatus): void {
+export function publishStatusUpdate(context: ServicesContext, instance: Instance, status: mesos.TaskStatus): void {
   const { appId, version, place } = instance;
-  tell(context, 'status_update_event', {
+  publishEvent(context, 'status_update_event', {
     slaveId: status.agent_id?.value ?? place?.agentId ?? '',
     taskId: status.task_id.value,
     taskStatus: status.state,
@@ -51,8 +51,8 @@ interface AboutDeployment {
   readonly reason?: string;
 }
 
-export function tellDeployment(
-  context: Context,
+export function publishDeploymentEvent(
+  context: ServicesContext,
   type: string,
   deployment: Deployment,
   { step, ...more }: AboutDeployment = {},
@@ -66,6 +66,6 @@ export function tellDeployment(
   publish(context, { isOurs: false, type, body, subjects: subjects.length === specs.length ? subjects : undefined });
 }
 
-export function tellRollout(context: Context, rollout: Rollout): void {
-  tell(context, 'rollout_changed_event', { ...rollout }, true);
+export function publishRolloutChange(context: ServicesContext, rollout: Rollout): void {
+  publishEvent(context, 'rollout_changed_event', { ...rollout }, true);
 }

@@ -4,16 +4,16 @@
  * by `killSelection`. Ties are broken by id, so the result does not depend on event order.
  */
 import type { AppSpec } from '../spec/app-spec.js';
-import { type Standing, type Standings, standingOf } from './census.js';
+import { type InstanceStatus, type InstancesByStatus, instanceStatusOf } from './census.js';
 import type { Instance } from './model.js';
 
-const ORDER: readonly Standing[] = ['waiting', 'silent', 'coming', 'up', 'ready'];
+const ORDER: readonly InstanceStatus[] = ['waiting', 'silent', 'coming', 'up', 'ready'];
 
 /** Up to this count, partial selection is faster than a full sort. */
-const FEW = 100;
+const PARTIAL_SELECTION_LIMIT = 100;
 
 /** Returns at most `count` instances to stop. Instances with no status since a takeover are never chosen. */
-export function chooseVictims(spec: AppSpec, all: readonly Standings[], count: number): readonly Instance[] {
+export function chooseVictims(spec: AppSpec, all: readonly InstancesByStatus[], count: number): readonly Instance[] {
   if (count <= 0) return [];
   const fields = spec.constraints.filter(([, operator]) => operator === 'GROUP_BY').map(([field]) => field);
   const candidates = ORDER.flatMap((standing) =>
@@ -32,7 +32,7 @@ export function chooseVictims(spec: AppSpec, all: readonly Standings[], count: n
 }
 
 /** Whether an instance that returns from an unreachable agent breaks UNIQUE or MAX_PER together with those that were placed meanwhile. */
-export function breaksConstraintOnReturn(spec: AppSpec, standings: Standings, returning: Instance): boolean {
+export function breaksConstraintOnReturn(spec: AppSpec, standings: InstancesByStatus, returning: Instance): boolean {
   if (!spec.constraints.some(([, operator]) => operator === 'UNIQUE' || operator === 'MAX_PER')) return false;
   const { coming, ready, unheard, up } = standings;
   const others = [coming, up, ready, unheard].flatMap((instances) => [...instances.values()]);
@@ -58,13 +58,13 @@ function violatorsOf({ constraints }: AppSpec, candidates: readonly Instance[]):
 }
 
 /** Returns the first `count` instances according to `order`. */
-export function firstOf(
+export function firstInstancesBy(
   groups: readonly ReadonlyMap<string, Instance>[],
   count: number,
   order: (a: Instance, b: Instance) => number,
 ): readonly Instance[] {
   if (count <= 0) return [];
-  if (count > FEW)
+  if (count > PARTIAL_SELECTION_LIMIT)
     return groups
       .flatMap((instances) => [...instances.values()])
       .sort(order)
@@ -84,17 +84,17 @@ export function firstOf(
 /** Returns a comparator that sorts instances youngest or oldest first. */
 export function byAge(selection: AppSpec['killSelection']): (a: Instance, b: Instance) => number {
   const sign = selection === 'YOUNGEST_FIRST' ? -1 : 1;
-  return (a, b) => sign * (bornAt(a) - bornAt(b) || (a.id < b.id ? -1 : 1));
+  return (a, b) => sign * (startTimeOf(a) - startTimeOf(b) || (a.id < b.id ? -1 : 1));
 }
 
 /** Returns an instance's start time from stored fields, so that the next scheduler chooses the same victims. */
-function bornAt({ place, phaseSince }: Instance): number {
+function startTimeOf({ place, phaseSince }: Instance): number {
   return place?.launchedAt ?? phaseSince;
 }
 
 /** Picks `count` instances: unplaced ones first, then repeatedly from the largest group of equal `fields` values. */
 function evenly(candidates: readonly Instance[], fields: readonly string[], count: number): readonly Instance[] {
-  const homeless = candidates.filter(({ place }) => place === undefined).slice(0, count);
+  const unplaced = candidates.filter(({ place }) => place === undefined).slice(0, count);
   const groups = new Map<string, Instance[]>();
   for (const candidate of candidates) {
     if (candidate.place === undefined) continue;
@@ -103,7 +103,7 @@ function evenly(candidates: readonly Instance[], fields: readonly string[], coun
     if (group === undefined) groups.set(key, [candidate]);
     else group.push(candidate);
   }
-  const taken = [...homeless];
+  const taken = [...unplaced];
   while (taken.length < count) {
     const next = fullest([...groups.values()]);
     if (next === undefined) break;
@@ -122,6 +122,6 @@ function fullest(groups: readonly Instance[][]): Instance[] | undefined {
 function isFuller(a: readonly Instance[], b: readonly Instance[]): boolean {
   if (a.length !== b.length) return a.length > b.length;
   const [x, y] = [a[0] as Instance, b[0] as Instance];
-  const order = ORDER.indexOf(standingOf(x)) - ORDER.indexOf(standingOf(y));
+  const order = ORDER.indexOf(instanceStatusOf(x)) - ORDER.indexOf(instanceStatusOf(y));
   return order !== 0 ? order < 0 : x.id < y.id;
 }

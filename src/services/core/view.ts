@@ -36,21 +36,21 @@ export interface ServicesView {
   /** The most recently ended tasks, newest first. */
   endedTasksOf(appId: string): readonly EndedTask[];
   /** Returns the app's reservations, including those without an instance. */
-  reservationsOf(appId: string): readonly SeenReservation[];
+  reservationsOf(appId: string): readonly ReservationStatus[];
   /** Returns the app's launch queue status, or undefined if no instance is waiting. */
-  waitOf(appId: string): Wait | undefined;
+  waitOf(appId: string): LaunchQueueStatus | undefined;
   /** Returns a sample of the offers that did not match in the last placement pass. */
   unusedOffersOf(appId: string): readonly UnusedOffer[];
   /** Returns a counter that increases whenever any state of the app changes. Use it to invalidate caches. */
   revisionOf(appId: string): number;
 }
 
-export interface SeenReservation extends Reservation {
+export interface ReservationStatus extends Reservation {
   /** Why no task can start on its agent now. */
   readonly obstacle?: 'absent' | 'away' | 'draining' | 'maintenance' | undefined;
 }
 
-export interface Wait {
+export interface LaunchQueueStatus {
   readonly count: number;
   readonly since: number;
   /** Remaining launch backoff in ms; 0 if the instances wait only for offers. */
@@ -61,11 +61,11 @@ export interface Wait {
     readonly lastUnusedAt?: number | undefined;
     readonly lastUsedAt?: number | undefined;
     /** Rejection counts of the last placement pass, with Marathon's order, names and counting. */
-    readonly rejects: readonly Reject[];
+    readonly rejects: readonly OfferRejectionCount[];
   };
 }
 
-export type RejectReason =
+export type OfferRejectionReason =
   | 'UnfulfilledRole'
   | 'UnfulfilledConstraint'
   | 'NoCorrespondingReservationFound'
@@ -79,12 +79,12 @@ export type RejectReason =
 
 export interface UnusedOffer {
   readonly offer: mesos.Offer;
-  readonly reason: RejectReason;
+  readonly reason: OfferRejectionReason;
   readonly at: number;
 }
 
-export interface Reject {
-  readonly reason: RejectReason;
+export interface OfferRejectionCount {
+  readonly reason: OfferRejectionReason;
   readonly declined: number;
   readonly processed: number;
 }

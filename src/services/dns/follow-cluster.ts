@@ -8,14 +8,14 @@ import type { Logger } from '../../base/system/logger.js';
 import { pause } from '../../client/back-off.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import { parseAddress } from '../../net/address.js';
-import { isIpAddress, plainIp } from '../../net/ip.js';
+import { isIpAddress, unmapIpv4 } from '../../net/ip.js';
 import type * as extension from '../../wire/gen/mesoctl-api.js';
-import type { Hosts } from './hosts.js';
-import type { Host, Zone } from './zone.js';
+import type { HostResolver } from './hosts.js';
+import type { ZoneHost, Zone } from './zone.js';
 
 export interface ClusterSource {
   readonly operator: Pick<OperatorClient, 'members' | 'watch'>;
-  readonly hosts: Pick<Hosts, 'ipsOf'>;
+  readonly hosts: Pick<HostResolver, 'ipsOf'>;
   /** The advertised hostname of this machine. */
   readonly hostname: string;
   readonly logger: Logger;
@@ -35,7 +35,7 @@ export async function followAgents(zone: Zone, { logger, operator, signal }: Clu
       for await (const event of operator.watch({ kinds: ['AGENTS'] }, signal, { waitForMaster: true })) {
         if (event.type === 'DISCONNECTED') continue;
         if (event.type === 'SUBSCRIBED') missing = new Set(zone.agentIds());
-        takeAgents(zone, event, missing);
+        applyAgentEvent(zone, event, missing);
       }
     } catch (error) {
       if (!signal.aborted) logger.warn({ reason: messageOf(error) }, 'DNS is not told where agents are');
@@ -44,12 +44,12 @@ export async function followAgents(zone: Zone, { logger, operator, signal }: Clu
   }
 }
 
-function takeAgents(zone: Zone, event: extension.Event, missing: Set<string>): void {
+function applyAgentEvent(zone: Zone, event: extension.Event, missing: Set<string>): void {
   for (const { agent_id, ip, port, state } of (event.snapshot ?? event.agents_updated)?.agents ?? []) {
-    const isTold = ip !== undefined && isIpAddress(ip) && port !== undefined;
+    const hasAddress = ip !== undefined && isIpAddress(ip) && port !== undefined;
     missing.delete(agent_id.value);
     if (state === 'UNREACHABLE') zone.removeAgent(agent_id.value);
-    else zone.putAgent(agent_id.value, isTold ? { ip: plainIp(ip), port } : undefined);
+    else zone.putAgent(agent_id.value, hasAddress ? { ip: unmapIpv4(ip), port } : undefined);
   }
   if (event.agent_removed !== undefined) zone.removeAgent(event.agent_removed.agent_id.value);
   if (event.type !== 'SNAPSHOT_END') return;
@@ -75,7 +75,7 @@ export async function followMasters(zone: Zone, source: ClusterSource): Promise<
 }
 
 /** Resolves a master's addresses. Uses its Raft address until its API address is known. */
-async function hostOf(member: extension.Response_Member, hosts: ClusterSource['hosts']): Promise<Host> {
+async function hostOf(member: extension.Response_Member, hosts: ClusterSource['hosts']): Promise<ZoneHost> {
   const address = parseAddress(member.api_address ?? member.raft_address);
   return isRejection(address) ? { ips: [], port: 0 } : { ips: await hosts.ipsOf(address.host), port: address.port };
 }

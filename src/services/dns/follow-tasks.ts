@@ -6,25 +6,25 @@
 import { addAbortSignal } from 'node:stream';
 import { MesoError, messageOf } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
-import { type Access, accessTo } from '../../client/access.js';
+import { type Access, accessForRole } from '../../client/access.js';
 import { pause } from '../../client/back-off.js';
 import { sendRequest } from '../../client/http-request.js';
 import type { Address } from '../../net/address.js';
-import { errorOfServices } from '../client/services-error.js';
-import type { Services } from '../shell/services.js';
-import type { Hosts } from './hosts.js';
-import { feedTasks, type TaskNews } from './task-feed.js';
+import { readServicesError } from '../client/services-error.js';
+import type { ActiveScheduler } from '../shell/services.js';
+import type { HostResolver } from './hosts.js';
+import { feedTasks, type DnsFeedBatch } from './task-feed.js';
 import type { Zone } from './zone.js';
 
 export interface TasksSource {
   /** Returns this process's scheduler, or undefined on a standby. */
-  services(): Services | undefined;
+  services(): ActiveScheduler | undefined;
   /** Returns the active scheduler's address if this process is a standby. */
   holder(): Address | undefined;
   /** This process's API address. */
   readonly address: Address;
   readonly access: Access | undefined;
-  readonly hosts: Pick<Hosts, 'ipsOf'>;
+  readonly hosts: Pick<HostResolver, 'ipsOf'>;
   readonly logger: Logger;
   readonly signal: AbortSignal;
 }
@@ -34,7 +34,7 @@ const RETRY_MS = 500;
 const SILENCE_MS = 5_000;
 const MAX_LINE_CHARS = 2 ** 24;
 /** Consecutive failures before a warning is logged: half a minute, much longer than a takeover. */
-const FAILURES_OF_A_WARNING = 60;
+const FAILURES_BEFORE_WARNING = 60;
 
 /** Keeps task records up to date until `signal` aborts. Never rejects. */
 export async function followTasks(zone: Zone, source: TasksSource): Promise<void> {
@@ -49,19 +49,19 @@ export async function followTasks(zone: Zone, source: TasksSource): Promise<void
         const ips = await hosts.ipsOf(scheduler.host);
         const isWanted = () => !signal.aborted && source.services() === services;
         const feed = services === undefined ? readFeed(scheduler, source) : feedTasks(services, isWanted);
-        await takeNews(zone, feed, () => {
+        await applyFeed(zone, feed, () => {
           zone.scheduler = { ips, port: scheduler.port };
           failures = 0;
         });
       } catch (error) {
-        const level = ++failures === FAILURES_OF_A_WARNING ? 'warn' : 'debug';
+        const level = ++failures === FAILURES_BEFORE_WARNING ? 'warn' : 'debug';
         logger[level]({ reason: messageOf(error) }, 'DNS is not told where tasks are: it says what it knew last');
       }
     await pause(RETRY_MS, signal);
   }
 }
 
-async function takeNews(zone: Zone, feed: AsyncIterable<TaskNews>, onWhole: () => void): Promise<void> {
+async function applyFeed(zone: Zone, feed: AsyncIterable<DnsFeedBatch>, onSnapshotEnd: () => void): Promise<void> {
   const missing = new Set(zone.tasks.keys());
   for await (const { changes, isWhole } of feed) {
     for (const change of changes) {
@@ -72,21 +72,21 @@ async function takeNews(zone: Zone, feed: AsyncIterable<TaskNews>, onWhole: () =
     for (const key of missing) zone.tasks.change({ key });
     missing.clear();
     zone.hasTasks = true;
-    onWhole();
+    onSnapshotEnd();
   }
 }
 
-async function* readFeed(address: Address, { access, signal }: TasksSource): AsyncGenerator<TaskNews, void> {
+async function* readFeed(address: Address, { access, signal }: TasksSource): AsyncGenerator<DnsFeedBatch, void> {
   const response = await sendRequest({
     address,
     path: '/mesoctl/v1/names',
     headers: {},
     connectTimeoutMs: SILENCE_MS,
     responseTimeoutMs: SILENCE_MS,
-    access: accessTo('master', access),
+    access: accessForRole('master', access),
     signal,
   });
-  if (response.status !== 200) throw await errorOfServices(response, 'the names of tasks');
+  if (response.status !== 200) throw await readServicesError(response, 'the names of tasks');
   const body = addAbortSignal(signal, response.body.setEncoding('utf8'));
   const silence = setTimeout(() => body.destroy(new MesoError('TIMEOUT', 'who schedules says nothing')), SILENCE_MS);
   let rest = '';
@@ -96,7 +96,7 @@ async function* readFeed(address: Address, { access, signal }: TasksSource): Asy
       const lines = `${rest}${text}`.split('\n');
       rest = lines.pop() ?? '';
       if (rest.length > MAX_LINE_CHARS) throw new MesoError('PROTOCOL', 'who schedules sends a line without an end');
-      for (const line of lines) yield JSON.parse(line) as TaskNews;
+      for (const line of lines) yield JSON.parse(line) as DnsFeedBatch;
     }
   } finally {
     clearTimeout(silence);

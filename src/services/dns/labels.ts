@@ -9,7 +9,7 @@ const HASH_LETTERS = 5;
  * Returns a suffix such as "4dfjd-s9" that distinguishes tasks of one name: a hash of the task id and the last part of
  * the agent id.
  */
-export function markOf(taskId: string, agentId: string): string {
+export function instanceSuffixOf(taskId: string, agentId: string): string {
   const bits = createHash('sha1').update(taskId).digest().readUInt32BE(0);
   const letters = Array.from({ length: HASH_LETTERS }, (_, i) => ZBASE32[(bits >>> (27 - 5 * i)) & 31]);
   return `${letters.join('')}-${labelOf(agentId.slice(agentId.lastIndexOf('-') + 1))}`;

@@ -14,19 +14,19 @@ import {
 
 export const RCODE = { NOERROR: 0, FORMERR: 1, SERVFAIL: 2, NXDOMAIN: 3, NOTIMP: 4, REFUSED: 5, BADVERS: 16 } as const;
 export type Rcode = keyof typeof RCODE;
-export type Transport = 'udp' | 'tcp';
+export type DnsTransport = 'udp' | 'tcp';
 
-export interface Query {
+export interface DnsQuery {
   readonly id: number;
   readonly flags: number;
   readonly edns?: OptAnswer | undefined;
   /** The parsed question, or the error code for an invalid query. */
-  readonly question: Question | Rcode;
+  readonly question: DnsQuestion | Rcode;
   /** Raw bytes of the question. Resolvers randomize letter case and expect it to be echoed. */
   readonly bytes?: Buffer | undefined;
 }
 
-export interface Question {
+export interface DnsQuestion {
   /** The queried name in lower case, without a trailing dot. */
   readonly name: string;
   readonly type: string;
@@ -48,7 +48,7 @@ const MAX_TCP_BYTES = 65_535;
 const NAME_OF_QUESTION = Buffer.from([0xc0, HEADER_BYTES]);
 
 /** Parses a query. Returns undefined for a packet that gets no reply: a response, or one shorter than a header. */
-export function readQuery(packet: Buffer): Query | undefined {
+export function parseDnsQuery(packet: Buffer): DnsQuery | undefined {
   if (packet.length < HEADER_BYTES || (packet.readUInt16BE(2) & RESPONSE) !== 0) return undefined;
   const head = { id: packet.readUInt16BE(0), flags: packet.readUInt16BE(2) };
   const body = readBody(packet);
@@ -57,7 +57,7 @@ export function readQuery(packet: Buffer): Query | undefined {
   return (body.edns?.ednsVersion ?? 0) === 0 ? { ...head, ...body } : { ...head, ...body, question: 'BADVERS' };
 }
 
-function readBody(packet: Buffer): Omit<Query, 'id' | 'flags'> | undefined {
+function readBody(packet: Buffer): Omit<DnsQuery, 'id' | 'flags'> | undefined {
   const others = packet.readUInt16BE(6) + packet.readUInt16BE(8) + packet.readUInt16BE(10);
   const found = readName(packet);
   if (packet.readUInt16BE(4) !== 1 || others > MAX_OTHER_RECORDS || found === undefined) return undefined;
@@ -92,16 +92,16 @@ function readName(packet: Buffer): { readonly name: string; readonly end: number
 
 const SECTIONS = ['answers', 'authorities', 'additionals'] as const;
 
-export class Reply {
-  readonly #query: Query;
+export class DnsResponseBuilder {
+  readonly #query: DnsQuery;
   readonly #sections: Record<(typeof SECTIONS)[number], Buffer[]> = { answers: [], authorities: [], additionals: [] };
-  #room: number;
+  #bytesLeft: number;
 
-  constructor(query: Query, transport: Transport) {
+  constructor(query: DnsQuery, transport: DnsTransport) {
     this.#query = query;
     const wanted = Math.max(PLAIN_UDP_BYTES, query.edns?.udpPayloadSize ?? 0);
     const size = transport === 'tcp' ? MAX_TCP_BYTES : Math.min(MAX_UDP_BYTES, wanted);
-    this.#room = size - this.end('NOERROR').length;
+    this.#bytesLeft = size - this.end('NOERROR').length;
   }
 
   /**
@@ -110,8 +110,8 @@ export class Reply {
   add(section: (typeof SECTIONS)[number], records: readonly Answer[]): boolean {
     const written = records.map(section === 'answers' ? bytesOfAnswer : bytesOf);
     const size = written.reduce((sum, { length }) => sum + length, 0);
-    if (size > this.#room) return false;
-    this.#room -= size;
+    if (size > this.#bytesLeft) return false;
+    this.#bytesLeft -= size;
     this.#sections[section].push(...written);
     return true;
   }

@@ -1,5 +1,5 @@
 /** Decides which tasks are published in DNS, and with which names, addresses and ports. Pure. */
-import { type Instance, type Place, taskIdOf } from '../core/model.js';
+import { type Instance, type InstancePlacement, taskIdOf } from '../core/model.js';
 import { routableAddressesOf } from '../core/task-addresses.js';
 import type { ServicesView } from '../core/view.js';
 import type { Run } from '../jobs/protocol.js';
@@ -9,17 +9,17 @@ import { taskNameOf } from '../spec/app-id.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { dnsLabelOf } from '../spec/dns-label.js';
 
-export interface NamedTask {
+export interface DnsTask {
   readonly id: string;
   /** Task name, such as "web.shop". */
   readonly name: string;
   readonly agentId: string;
   /** Its own addresses that other machines can reach. Empty if it is reached through its agent; undefined if they are not known yet. */
   readonly addresses?: readonly string[] | undefined;
-  readonly ports: readonly NamedPort[];
+  readonly ports: readonly DnsTaskPort[];
 }
 
-export interface NamedPort {
+export interface DnsTaskPort {
   readonly name?: string | undefined;
   readonly number: number;
   readonly protocols: readonly ('tcp' | 'udp')[];
@@ -28,17 +28,17 @@ export interface NamedPort {
 }
 
 /** The current DNS state of an instance or job run. */
-export interface TaskChange {
+export interface DnsTaskChange {
   /** The instance id or run id. */
   readonly key: string;
   /** Undefined if the task is not published. */
-  readonly task?: NamedTask | undefined;
+  readonly task?: DnsTask | undefined;
   /** True if the state comes only from the store, after a takeover. It does not overwrite an existing entry. */
   readonly isGuess?: true | undefined;
 }
 
 /** Only ready instances are published. One that drains is in the phase "stopping". */
-export function changeOfInstance(view: ServicesView, instance: Instance): TaskChange {
+export function dnsChangeOfInstance(view: ServicesView, instance: Instance): DnsTaskChange {
   const { appId, id: key, phase, place, task: facts, version } = instance;
   if (phase !== 'running' || place === undefined) return { key };
   const isGuess = facts === undefined || undefined;
@@ -61,7 +61,7 @@ function isServing(view: ServicesView, { appId, hasBeenReady, isReady }: Instanc
 }
 
 /** A run has no ports and is published with its agent's address. It gets no record if an app has its name; `appLabels` are the names of all apps. */
-export function changeOfRun(run: Run, appLabels: ReadonlySet<string>): TaskChange {
+export function dnsChangeOfRun(run: Run, appLabels: ReadonlySet<string>): DnsTaskChange {
   const { ending, id: key, jobId, place, spec, state, taskId } = run;
   if (state !== 'running' || ending !== undefined || place === undefined) return { key };
   if (appLabels.has(dnsLabelOf(spec))) return { key };
@@ -70,7 +70,7 @@ export function changeOfRun(run: Run, appLabels: ReadonlySet<string>): TaskChang
 }
 
 /** Returns the ports as in DiscoveryInfo, except dynamic container ports, whose numbers only the task knows. */
-function portsOf(spec: AppSpec, place: Place): readonly NamedPort[] {
+function portsOf(spec: AppSpec, place: InstancePlacement): readonly DnsTaskPort[] {
   return declaredPortsOf(spec).flatMap((port, i) => {
     const hostPort = place.ports[i] ?? undefined;
     const number = hostPort ?? ('containerPort' in port ? port.containerPort : 0);

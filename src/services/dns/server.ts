@@ -11,11 +11,11 @@ import type { Logger } from '../../base/system/logger.js';
 import { type Endpoint, hostAndPort } from '../../net/address.js';
 import { createSocketServer, listen } from '../../net/listen.js';
 import { UdpListener } from '../../net/udp-listener.js';
-import type { Transport } from './message.js';
+import type { DnsTransport } from './message.js';
 
 export interface DnsServerOptions extends Endpoint {
   /** Returns the response to a query, or undefined to send none. */
-  answer(packet: Buffer, transport: Transport): Buffer | undefined;
+  answer(packet: Buffer, transport: DnsTransport): Buffer | undefined;
   readonly logger: Logger;
   readonly limits?: Partial<typeof LIMITS> | undefined;
 }
@@ -67,12 +67,12 @@ export class DnsServer {
 
   async #bind(): Promise<number> {
     const { ip, logger } = this.#options;
-    const onTrouble = (error: string) => logger.warn({ error }, 'the port of DNS has trouble');
-    const { port } = await listen(this.#tcp, { ip, port: this.#options.port, backlog: 511 }, onTrouble);
+    const logSocketError = (error: string) => logger.warn({ error }, 'the port of DNS has trouble');
+    const { port } = await listen(this.#tcp, { ip, port: this.#options.port, backlog: 511 }, logSocketError);
     this.#udp = await UdpListener.open({
       ip,
       port,
-      onError: onTrouble,
+      onError: logSocketError,
       onMessage: (packet, from, socket) => {
         // Nothing can be sent to port 0.
         if (from.port === 0 || socket.getSendQueueCount() >= MAX_UNSENT) return;
@@ -83,7 +83,7 @@ export class DnsServer {
     return port;
   }
 
-  #answer(packet: Buffer, transport: Transport): Buffer | undefined {
+  #answer(packet: Buffer, transport: DnsTransport): Buffer | undefined {
     try {
       return this.#options.answer(packet, transport);
     } catch (error) {

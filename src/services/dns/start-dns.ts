@@ -7,7 +7,7 @@ import type { Address, Endpoint } from '../../net/address.js';
 import { answerQuery } from './answer.js';
 import { followAgents, followMasters } from './follow-cluster.js';
 import { followTasks, type TasksSource } from './follow-tasks.js';
-import { Hosts } from './hosts.js';
+import { HostResolver } from './hosts.js';
 import { DnsServer } from './server.js';
 import { Zone } from './zone.js';
 
@@ -34,8 +34,8 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
   const open = async () => logger.info({ ip, port: await server.open() }, 'DNS is ready');
   if (!waitsForPort) await open();
   const operator = new OperatorClient({ access, masters });
-  const source = { ...options, operator, hosts: new Hosts(), hostname: address.host, signal };
-  const opening = waitsForPort ? openPatiently(open, source) : undefined;
+  const source = { ...options, operator, hosts: new HostResolver(), hostname: address.host, signal };
+  const opening = waitsForPort ? openWithRetries(open, source) : undefined;
   // These loops stop on the signal and hold no resources, so `close` does not await them.
   for (const follow of [followTasks, followAgents, followMasters]) void follow(zone, source);
   return {
@@ -48,7 +48,7 @@ export async function startDns(options: DnsOptions): Promise<Dns> {
   };
 }
 
-async function openPatiently(
+async function openWithRetries(
   open: () => Promise<void>,
   { logger, signal }: Pick<TasksSource, 'logger' | 'signal'>,
 ): Promise<void> {

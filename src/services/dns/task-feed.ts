@@ -7,26 +7,26 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { pause } from '../../client/back-off.js';
 import { appIdOf, parseTaskId } from '../core/instance-id.js';
-import type { Told } from '../core/protocol.js';
+import type { PublishedEvent } from '../core/protocol.js';
 import type { Run } from '../jobs/protocol.js';
 import { jobIdOf } from '../jobs/run-id.js';
-import type { Services } from '../shell/services.js';
+import type { ActiveScheduler } from '../shell/services.js';
 import { dnsLabelOf } from '../spec/dns-label.js';
-import { changeOfInstance, changeOfRun, type TaskChange } from './named-task.js';
+import { dnsChangeOfInstance, dnsChangeOfRun, type DnsTaskChange } from './named-task.js';
 
-export interface TaskNews {
-  readonly changes: readonly TaskChange[];
+export interface DnsFeedBatch {
+  readonly changes: readonly DnsTaskChange[];
   /** Marks the end of the initial snapshot. Tasks not sent by then do not exist. */
   readonly isWhole?: true | undefined;
 }
 
 /** Changes per batch. A batch takes a few milliseconds for both sender and receiver. */
-const CHANGES_OF_A_PART = 500;
-const REST_MS = 100;
+const CHANGES_PER_BATCH = 500;
+const POLL_INTERVAL_MS = 100;
 /** Number of polls between heartbeats of an idle feed, which gives one per second. */
-const RESTS_OF_A_HEARTBEAT = 10;
+const POLLS_PER_HEARTBEAT = 10;
 
-type Look = (services: Services, key: string, appLabels: () => ReadonlySet<string>) => TaskChange;
+type TaskReader = (services: ActiveScheduler, key: string, appLabels: () => ReadonlySet<string>) => DnsTaskChange;
 
 const INSTANCE_EVENTS: ReadonlySet<string> = new Set([
   'instance_changed_event',
@@ -37,61 +37,61 @@ const INSTANCE_EVENTS: ReadonlySet<string> = new Set([
 const APP_EVENTS: ReadonlySet<string> = new Set(['group_change_success', 'app_terminated_event']);
 
 /** Yields task updates until `isWanted` returns false, which it must once this process is no longer the scheduler. */
-export async function* feedTasks(services: Services, isWanted: () => boolean): AsyncGenerator<TaskNews, void> {
-  const touched = new Map<string, Look>();
+export async function* feedTasks(services: ActiveScheduler, isWanted: () => boolean): AsyncGenerator<DnsFeedBatch, void> {
+  const touched = new Map<string, TaskReader>();
   let haveAppsChanged = false;
-  const stop = services.onTold((event) => {
+  const stop = services.onPublished((event) => {
     haveAppsChanged ||= APP_EVENTS.has(event.type);
     note(touched, event);
   });
   let { isProberCutOff } = services.view;
   try {
-    yield* inParts(allTasks(services), isWanted);
+    yield* inBatches(allTasks(services), isWanted);
     if (isWanted()) yield { changes: [], isWhole: true };
-    for (let rests = 1; isWanted(); rests++) {
+    for (let polls = 1; isWanted(); polls++) {
       if (isProberCutOff !== services.view.isProberCutOff) {
         isProberCutOff = !isProberCutOff;
-        yield* inParts(allTasks(services), isWanted);
+        yield* inBatches(allTasks(services), isWanted);
       }
       if (isProberCutOff) touchSiblings(services, touched);
-      if (haveAppsChanged) for (const { id } of runningRuns(services)) touched.set(id, lookAtRun);
+      if (haveAppsChanged) for (const { id } of runningRuns(services)) touched.set(id, readRun);
       haveAppsChanged = false;
-      if (touched.size > 0) yield* inParts(takeTouched(services, touched), isWanted);
-      else if (rests % RESTS_OF_A_HEARTBEAT === 0) yield { changes: [] };
-      await pause(REST_MS);
+      if (touched.size > 0) yield* inBatches(takeTouched(services, touched), isWanted);
+      else if (polls % POLLS_PER_HEARTBEAT === 0) yield { changes: [] };
+      await pause(POLL_INTERVAL_MS);
     }
   } finally {
     stop();
   }
 }
 
-function note(touched: Map<string, Look>, { body: { instanceId, runId, taskId }, type }: Told): void {
-  if (type === 'run_changed_event') touched.set(String(runId), lookAtRun);
-  else if (INSTANCE_EVENTS.has(type)) touched.set(String(instanceId), lookAtInstance);
+function note(touched: Map<string, TaskReader>, { body: { instanceId, runId, taskId }, type }: PublishedEvent): void {
+  if (type === 'run_changed_event') touched.set(String(runId), readRun);
+  else if (INSTANCE_EVENTS.has(type)) touched.set(String(instanceId), readInstance);
   else if (type === 'status_update_event') {
     const name = parseTaskId(String(taskId));
-    if (name !== undefined) touched.set(name.instanceId, lookAtInstance);
+    if (name !== undefined) touched.set(name.instanceId, readInstance);
   }
 }
 
 /** While the prober is cut off, the record of an instance depends on whether another instance of its app is ready. */
-function touchSiblings({ view }: Services, touched: Map<string, Look>): void {
-  const appIds = new Set([...touched].flatMap(([key, look]) => (look === lookAtInstance ? appIdOf(key) : [])));
-  for (const appId of appIds) for (const id of view.instancesOf(appId).keys()) touched.set(id, lookAtInstance);
+function touchSiblings({ view }: ActiveScheduler, touched: Map<string, TaskReader>): void {
+  const appIds = new Set([...touched].flatMap(([key, read]) => (read === readInstance ? appIdOf(key) : [])));
+  for (const appId of appIds) for (const id of view.instancesOf(appId).keys()) touched.set(id, readInstance);
 }
 
-function lookAtInstance({ view }: Services, key: string): TaskChange {
+function readInstance({ view }: ActiveScheduler, key: string): DnsTaskChange {
   const instance = view.instancesOf(appIdOf(key)).get(key);
-  return instance === undefined ? { key } : changeOfInstance(view, instance);
+  return instance === undefined ? { key } : dnsChangeOfInstance(view, instance);
 }
 
-function lookAtRun({ jobs }: Services, key: string, appLabels: () => ReadonlySet<string>): TaskChange {
+function readRun({ jobs }: ActiveScheduler, key: string, appLabels: () => ReadonlySet<string>): DnsTaskChange {
   const run = jobs.runsOf(jobIdOf(key)).find(({ id }) => id === key);
-  return run?.state === 'running' ? changeOfRun(run, appLabels()) : { key };
+  return run?.state === 'running' ? dnsChangeOfRun(run, appLabels()) : { key };
 }
 
 /** Returns a function that collects the DNS labels of all apps when it is first called. */
-function lazyAppLabels({ view }: Services): () => ReadonlySet<string> {
+function lazyAppLabels({ view }: ActiveScheduler): () => ReadonlySet<string> {
   let labels: ReadonlySet<string> | undefined;
   return () => {
     labels ??= new Set(Array.from(view.apps.values(), ({ spec }) => dnsLabelOf(spec)));
@@ -99,30 +99,30 @@ function lazyAppLabels({ view }: Services): () => ReadonlySet<string> {
   };
 }
 
-function* runningRuns({ jobs }: Services): Generator<Run, void> {
+function* runningRuns({ jobs }: ActiveScheduler): Generator<Run, void> {
   for (const jobId of jobs.jobs.keys()) for (const run of jobs.runsOf(jobId)) if (run.state === 'running') yield run;
 }
 
-function* allTasks(services: Services): Generator<TaskChange, void> {
+function* allTasks(services: ActiveScheduler): Generator<DnsTaskChange, void> {
   const { view } = services;
   for (const appId of view.apps.keys())
-    for (const instance of view.instancesOf(appId).values()) yield changeOfInstance(view, instance);
+    for (const instance of view.instancesOf(appId).values()) yield dnsChangeOfInstance(view, instance);
   const appLabels = lazyAppLabels(services);
-  for (const run of runningRuns(services)) yield changeOfRun(run, appLabels());
+  for (const run of runningRuns(services)) yield dnsChangeOfRun(run, appLabels());
 }
 
-function* takeTouched(services: Services, touched: Map<string, Look>): Generator<TaskChange, void> {
+function* takeTouched(services: ActiveScheduler, touched: Map<string, TaskReader>): Generator<DnsTaskChange, void> {
   const appLabels = lazyAppLabels(services);
-  for (const [key, look] of touched) {
+  for (const [key, read] of touched) {
     touched.delete(key);
-    yield look(services, key, appLabels);
+    yield read(services, key, appLabels);
   }
 }
 
-async function* inParts(all: Iterable<TaskChange>, isWanted: () => boolean): AsyncGenerator<TaskNews, void> {
-  let changes: TaskChange[] = [];
+async function* inBatches(all: Iterable<DnsTaskChange>, isWanted: () => boolean): AsyncGenerator<DnsFeedBatch, void> {
+  let changes: DnsTaskChange[] = [];
   for (const change of all) {
-    if (changes.push(change) < CHANGES_OF_A_PART) continue;
+    if (changes.push(change) < CHANGES_PER_BATCH) continue;
     yield { changes };
     changes = [];
     await nextTurn();

@@ -1,10 +1,10 @@
 /** Indexes tasks by DNS name. Records are built on demand, so an update takes constant time. Pure. */
 import { labelOf, MAX_LABEL } from '../spec/dns-label.js';
-import { Bag } from './bag.js';
-import { markOf } from './labels.js';
-import type { NamedTask, TaskChange } from './named-task.js';
+import { RandomSet } from './bag.js';
+import { instanceSuffixOf } from './labels.js';
+import type { DnsTask, DnsTaskChange } from './named-task.js';
 
-export interface IndexedTask extends NamedTask {
+export interface IndexedTask extends DnsTask {
   /** The task's unique name suffix, such as "4dfjd-s9". */
   readonly mark: string;
 }
@@ -12,35 +12,35 @@ export interface IndexedTask extends NamedTask {
 export class TaskIndex {
   readonly #byKey = new Map<string, IndexedTask>();
   /** Tasks by name, in both the "web.shop" and "web-shop" forms. */
-  readonly #byName = new Map<string, Bag<IndexedTask>>();
+  readonly #byName = new Map<string, RandomSet<IndexedTask>>();
   /** Tasks by unique suffix. Hash collisions are rare. */
   readonly #byMark = new Map<string, readonly IndexedTask[]>();
   /** Number of names below each parent domain, such as "shop". */
-  readonly #ends = new Map<string, number>();
+  readonly #parentDomains = new Map<string, number>();
 
   keys(): Iterable<string> {
     return this.#byKey.keys();
   }
 
-  change({ isGuess, key, task }: TaskChange): void {
+  change({ isGuess, key, task }: DnsTaskChange): void {
     const before = this.#byKey.get(key);
     if (before !== undefined && isGuess === true) return;
     if (before !== undefined) this.#remove(key, before);
-    if (task !== undefined) this.#add(key, { ...task, mark: markOf(task.id, task.agentId) });
+    if (task !== undefined) this.#add(key, { ...task, mark: instanceSuffixOf(task.id, task.agentId) });
   }
 
-  named(name: string): Bag<IndexedTask> | undefined {
+  named(name: string): RandomSet<IndexedTask> | undefined {
     return this.#byName.get(name);
   }
 
   /** Looks up an instance name, such as "web-shop-4dfjd-s9" or "web.shop-4dfjd-s9". */
   single(name: string): readonly IndexedTask[] {
-    return this.#marked(name).filter((task) => name === hostOf(task) || name === `${task.name}-${task.mark}`);
+    return this.#marked(name).filter((task) => name === instanceLabelOf(task) || name === `${task.name}-${task.mark}`);
   }
 
   /** Whether `name` is a parent domain of any task name. */
-  isEnd(name: string): boolean {
-    return this.#ends.has(name) || this.#marked(name).some((task) => `${task.name}-${task.mark}`.endsWith(`.${name}`));
+  isParentDomain(name: string): boolean {
+    return this.#parentDomains.has(name) || this.#marked(name).some((task) => `${task.name}-${task.mark}`.endsWith(`.${name}`));
   }
 
   #marked(name: string): readonly IndexedTask[] {
@@ -51,8 +51,8 @@ export class TaskIndex {
     this.#byKey.set(key, task);
     this.#byMark.set(task.mark, (this.#byMark.get(task.mark) ?? []).concat(task));
     for (const name of namesOf(task)) {
-      const bag = this.#byName.get(name) ?? new Bag();
-      if (bag.size === 0) this.#countEnds(name, 1);
+      const bag = this.#byName.get(name) ?? new RandomSet();
+      if (bag.size === 0) this.#countParentDomains(name, 1);
       bag.add(task);
       this.#byName.set(name, bag);
     }
@@ -68,25 +68,25 @@ export class TaskIndex {
       bag?.delete(task);
       if (bag?.size !== 0) continue;
       this.#byName.delete(name);
-      this.#countEnds(name, -1);
+      this.#countParentDomains(name, -1);
     }
   }
 
-  #countEnds(name: string, change: 1 | -1): void {
+  #countParentDomains(name: string, change: 1 | -1): void {
     for (let dot = name.indexOf('.'); dot !== -1; dot = name.indexOf('.', dot + 1)) {
       const end = name.slice(dot + 1);
-      const count = (this.#ends.get(end) ?? 0) + change;
-      if (count === 0) this.#ends.delete(end);
-      else this.#ends.set(end, count);
+      const count = (this.#parentDomains.get(end) ?? 0) + change;
+      if (count === 0) this.#parentDomains.delete(end);
+      else this.#parentDomains.set(end, count);
     }
   }
 }
 
 /** Returns the DNS label of one task. A long name is truncated to fit the unique suffix. */
-export function hostOf({ mark, name }: IndexedTask): string {
+export function instanceLabelOf({ mark, name }: IndexedTask): string {
   return `${labelOf(name, MAX_LABEL - mark.length - 1)}-${mark}`;
 }
 
-function namesOf({ name }: NamedTask): ReadonlySet<string> {
+function namesOf({ name }: DnsTask): ReadonlySet<string> {
   return new Set([name, labelOf(name)]);
 }

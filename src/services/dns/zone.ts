@@ -7,12 +7,12 @@
 import type { Random } from '../../base/random.js';
 import type { Endpoint } from '../../net/address.js';
 import { labelOf } from '../spec/dns-label.js';
-import { Bag } from './bag.js';
-import { hostOf, type IndexedTask, TaskIndex } from './task-index.js';
+import { RandomSet } from './bag.js';
+import { instanceLabelOf, type IndexedTask, TaskIndex } from './task-index.js';
 
 export const DOMAIN = 'mesos';
 
-export type Finding =
+export type ZoneLookupResult =
   | { readonly kind: 'address'; readonly ip: string }
   | { readonly kind: 'service'; readonly port: number; readonly target: string }
   /**
@@ -23,21 +23,21 @@ export type Finding =
   /** Records may exist, but their data has not been received yet. */
   | { readonly kind: 'untold' };
 
-export interface Host {
+export interface ZoneHost {
   readonly ips: readonly string[];
   readonly port: number;
 }
 
-export interface Masters {
+export interface ZoneMasters {
   /** All masters, in the order of their `masterN` names. */
-  readonly all: readonly Host[];
-  readonly leader: Host | undefined;
+  readonly all: readonly ZoneHost[];
+  readonly leader: ZoneHost | undefined;
 }
 
 /** About as many addresses as the longest message holds. */
 const MAX_DRAWN = 4_000;
-const PARENT: Finding = { kind: 'parent' };
-const UNTOLD: Finding = { kind: 'untold' };
+const PARENT: ZoneLookupResult = { kind: 'parent' };
+const NOT_YET_KNOWN: ZoneLookupResult = { kind: 'untold' };
 const PARENTS = /^(?:_tcp|_udp|(?:_tcp\.|_udp\.)?marathon(?:\.slave)?|slave)$/;
 const OF_TASKS = /^(.+)\.marathon(\.slave)?$/;
 /** Matches an SRV name such as "_http._web.shop._tcp". The port name is optional. */
@@ -48,13 +48,13 @@ export class Zone {
   /** True once a complete snapshot has arrived. From then on, the last known data is served. */
   hasTasks = false;
   hasAgents = false;
-  masters: Masters | undefined;
-  scheduler: Host | undefined;
+  masters: ZoneMasters | undefined;
+  scheduler: ZoneHost | undefined;
   /** IP addresses of this name server. */
   ownIps: readonly string[] = [];
   /** Endpoint by agent id. Undefined if the agent has not re-registered with the current leader. */
   readonly #agents = new Map<string, Endpoint | undefined>();
-  readonly #agentIds = new Bag<string>();
+  readonly #agentIds = new RandomSet<string>();
   readonly #random: Random;
 
   constructor(random: Random) {
@@ -81,16 +81,16 @@ export class Zone {
    * Looks up a lower-case name without the domain. Tasks and agents come in random order, and duplicates are possible.
    * No results means NXDOMAIN.
    */
-  *find(name: string): Generator<Finding, void> {
+  *find(name: string): Generator<ZoneLookupResult, void> {
     if (PARENTS.test(name)) yield PARENT;
     yield* this.#ofCluster(name);
     const [, below, slave] = OF_TASKS.exec(name) ?? [];
     if (below === undefined) return;
-    if (!this.hasTasks || !this.hasAgents) yield UNTOLD;
+    if (!this.hasTasks || !this.hasAgents) yield NOT_YET_KNOWN;
     else yield* this.#ofTasks(below, slave !== undefined);
   }
 
-  #ofCluster(name: string): Iterable<Finding> {
+  #ofCluster(name: string): Iterable<ZoneLookupResult> {
     const { masters, scheduler } = this;
     switch (name) {
       case 'ns1':
@@ -118,16 +118,16 @@ export class Zone {
     }
   }
 
-  *#ofAgents(findingOf: (agent: Endpoint) => Finding): Generator<Finding, void> {
-    if (!this.hasAgents) yield UNTOLD;
+  *#ofAgents(resultOf: (agent: Endpoint) => ZoneLookupResult): Generator<ZoneLookupResult, void> {
+    if (!this.hasAgents) yield NOT_YET_KNOWN;
     for (const id of this.#agentIds.draw(MAX_DRAWN, this.#random)) {
       const agent = this.#agents.get(id);
-      yield agent === undefined ? UNTOLD : findingOf(agent);
+      yield agent === undefined ? NOT_YET_KNOWN : resultOf(agent);
     }
   }
 
-  *#ofTasks(name: string, isOfAgent: boolean): Generator<Finding, void> {
-    if (this.tasks.isEnd(name.replace(/\._(?:tcp|udp)$/, ''))) yield PARENT;
+  *#ofTasks(name: string, isOfAgent: boolean): Generator<ZoneLookupResult, void> {
+    if (this.tasks.isParentDomain(name.replace(/\._(?:tcp|udp)$/, ''))) yield PARENT;
     const [, portName, taskName, protocol] = SERVICE.exec(name) ?? [];
     // The name of an instance comes first, or an app with that name would receive the clients that an SRV record sends to the instance.
     const single = this.tasks.single(name);
@@ -140,7 +140,7 @@ export class Zone {
     }
   }
 
-  #addressesOf({ addresses: own, agentId }: IndexedTask, isOfAgent: boolean): readonly Finding[] {
+  #addressesOf({ addresses: own, agentId }: IndexedTask, isOfAgent: boolean): readonly ZoneLookupResult[] {
     if (!isOfAgent && own?.length !== 0) return addresses(own);
     const agent = this.#agents.get(agentId);
     return addresses(agent && [agent.ip]);
@@ -148,29 +148,29 @@ export class Zone {
 }
 
 /** Converts IPs to results. An empty list means that the address is not known yet, because every named host has one. */
-function addresses(ips: readonly string[] = []): readonly Finding[] {
-  return ips.length === 0 ? [UNTOLD] : ips.map((ip) => ({ kind: 'address', ip }));
+function addresses(ips: readonly string[] = []): readonly ZoneLookupResult[] {
+  return ips.length === 0 ? [NOT_YET_KNOWN] : ips.map((ip) => ({ kind: 'address', ip }));
 }
 
-function service(at: { readonly port: number } | undefined, target: string): Finding {
-  return at === undefined ? UNTOLD : { kind: 'service', port: at.port, target };
+function service(at: { readonly port: number } | undefined, target: string): ZoneLookupResult {
+  return at === undefined ? NOT_YET_KNOWN : { kind: 'service', port: at.port, target };
 }
 
 /**
  * Yields a task's SRV records. Unlike in Mesos-DNS, a host port targets the agent's address, because it is not open on
  * the task's own.
  */
-function* servicesOf(task: IndexedTask, protocol: string, portName: string | undefined): Generator<Finding, void> {
+function* servicesOf(task: IndexedTask, protocol: string, portName: string | undefined): Generator<ZoneLookupResult, void> {
   for (const { isOfAgent, name = '', number, protocols } of task.ports) {
     if (!protocols.some((each) => each === protocol) || (portName !== undefined && labelOf(name) !== portName))
       continue;
     const isElsewhere = isOfAgent && task.addresses?.length !== 0;
-    yield { kind: 'service', port: number, target: `${hostOf(task)}.marathon${isElsewhere ? '.slave' : ''}` };
+    yield { kind: 'service', port: number, target: `${instanceLabelOf(task)}.marathon${isElsewhere ? '.slave' : ''}` };
   }
 }
 
 /** Yields SRV records for all host ports regardless of protocol, because a port resource covers both TCP and UDP. */
-function* servicesOnAgent(task: IndexedTask): Generator<Finding, void> {
+function* servicesOnAgent(task: IndexedTask): Generator<ZoneLookupResult, void> {
   for (const { isOfAgent, number } of task.ports)
-    if (isOfAgent) yield { kind: 'service', port: number, target: `${hostOf(task)}.marathon.slave` };
+    if (isOfAgent) yield { kind: 'service', port: number, target: `${instanceLabelOf(task)}.marathon.slave` };
 }

@@ -3,7 +3,7 @@
  * stores no accounts and caches no results.
  */
 import type { Auditor } from '../../http/audit/auditor.js';
-import type { Proven } from '../../http/authenticator.js';
+import type { AuthenticationOutcome } from '../../http/authenticator.js';
 import type { Approver } from '../../security/rules/approver.js';
 
 export interface RequestCredentials {
@@ -17,7 +17,7 @@ export interface AccessControl {
   /** Undefined if there is no audit log. */
   readonly auditor: Auditor | undefined;
   /** Asks the master each time. Never rejects. */
-  authenticate(credentials: RequestCredentials): Proven | Promise<Proven>;
+  authenticate(credentials: RequestCredentials): AuthenticationOutcome | Promise<AuthenticationOutcome>;
   /** Sets the function to call when an account or a token changes. Undefined if the master cannot report that. */
   readonly onAccountsChanged?: ((listener: () => void) => void) | undefined;
 }

@@ -3,18 +3,18 @@ import { HTTP_STATUS_OF_REJECTION, isRejection } from '../../base/rejection.js';
 import { decodeText } from '../../base/text/decode-text.js';
 import type { Exchange } from '../../http/exchange.js';
 import type { ChangeNote } from '../core/model.js';
-import type { Change, Told } from '../core/protocol.js';
+import type { ServicesChange, PublishedEvent } from '../core/protocol.js';
 import type { JobChange } from '../jobs/protocol.js';
-import type { OnAccepted, Services } from '../shell/services.js';
+import type { OnAccepted, ActiveScheduler } from '../shell/services.js';
 import type { OnWarnings, SpecWarning } from '../spec/warnings.js';
 import { auditLineOf } from './audit-line.js';
 import { appIdsOf, jobIdOf, whyNotChangeApps, whyNotChangeJob } from './authorize-change.js';
-import { MESSAGE_HEADER, readMessage } from './change-message.js';
+import { MESSAGE_HEADER, decodeChangeMessage } from './change-message.js';
 import type { Permissions } from './permissions.js';
-import { isRefusal, notAnObject, Refusal } from './reply.js';
+import { isErrorReply, notAnObject, ErrorReply } from './reply.js';
 
 /** An unvalidated JSON object from a request. */
-export type Fields = Readonly<Record<string, unknown>>;
+export type JsonFields = Readonly<Record<string, unknown>>;
 
 const APP_ID = /(?<!\S)\/[\w./-]*\w/g;
 
@@ -24,18 +24,18 @@ export class ApiRequest {
   /** Warnings about the definitions that the current attempt of `change` has read. */
   warnings: SpecWarning[] = [];
   /** The definitions that the last authorized change of apps creates or removes. */
-  #subjects: Told['subjects'];
+  #subjects: PublishedEvent['subjects'];
   #body: ReturnType<Exchange['readBody']> | undefined;
 
   constructor(
     readonly exchange: Exchange,
-    readonly services: Services,
+    readonly services: ActiveScheduler,
     readonly rights: Permissions,
-    private readonly publish: (event: Pick<Told, 'body' | 'subjects' | 'type'>) => void,
+    private readonly publish: (event: Pick<PublishedEvent, 'body' | 'subjects' | 'type'>) => void,
   ) {}
 
   /** Publishes an event about this request's change, with details that only the HTTP layer has. */
-  readonly tell = (type: string, body: Told['body']): void => this.publish({ type, body, subjects: this.#subjects });
+  readonly tell = (type: string, body: PublishedEvent['body']): void => this.publish({ type, body, subjects: this.#subjects });
 
   readonly warn: OnWarnings = (warnings) => {
     for (const warning of warnings) this.warnings.push(warning);
@@ -72,12 +72,12 @@ export class ApiRequest {
 
   /** The author and message of the change, for the app's history. */
   get note(): ChangeNote {
-    const message = readMessage(this.exchange.header(MESSAGE_HEADER));
+    const message = decodeChangeMessage(this.exchange.header(MESSAGE_HEADER));
     return { principal: this.rights.caller.principal, message };
   }
 
   /** Returns a refusal if the caller may not make the change. Either way, the audit log names the change's objects. */
-  authorize(change: Change): Refusal | undefined {
+  authorize(change: ServicesChange): ErrorReply | undefined {
     const { view } = this.services;
     const definitions = change.type === 'apps' ? change.apps : [];
     this.#subjects = definitions.flatMap(({ id, spec }) => spec ?? view.apps.get(id)?.spec ?? []);
@@ -86,7 +86,7 @@ export class ApiRequest {
     return this.#decide([...ids, ...groups.map(({ id }) => id)], whyNotChangeApps(this.rights, view, change));
   }
 
-  authorizeJob(change: JobChange): Refusal | undefined {
+  authorizeJob(change: JobChange): ErrorReply | undefined {
     return this.#decide([jobIdOf(change)], whyNotChangeJob(this.rights, this.services.jobs, change));
   }
 
@@ -98,9 +98,9 @@ export class ApiRequest {
     });
   }
 
-  #decide(ids: readonly string[], whyNot: string | undefined): Refusal | undefined {
+  #decide(ids: readonly string[], whyNot: string | undefined): ErrorReply | undefined {
     this.exchange.tellAuditor(() => auditLineOf(this.exchange, ids));
-    return whyNot === undefined ? undefined : new Refusal(403, whyNot);
+    return whyNot === undefined ? undefined : new ErrorReply(403, whyNot);
   }
 
   /** May be called more than once. */
@@ -109,25 +109,25 @@ export class ApiRequest {
     return this.#body;
   }
 
-  async readFields(): Promise<Fields | Refusal> {
+  async readFields(): Promise<JsonFields | ErrorReply> {
     const read = await this.readJson();
-    if (isRefusal(read)) return read;
-    return isFields(read.value) ? read.value : notAnObject('an object');
+    if (isErrorReply(read)) return read;
+    return isJsonFields(read.value) ? read.value : notAnObject('an object');
   }
 
-  async readJson(): Promise<{ readonly value: unknown } | Refusal> {
+  async readJson(): Promise<{ readonly value: unknown } | ErrorReply> {
     const bytes = await this.readBody();
-    if (isRejection(bytes)) return new Refusal(HTTP_STATUS_OF_REJECTION[bytes.code], bytes.message);
+    if (isRejection(bytes)) return new ErrorReply(HTTP_STATUS_OF_REJECTION[bytes.code], bytes.message);
     const text = decodeText(bytes);
-    if (isRejection(text)) return new Refusal(400, 'Invalid JSON', { details: text.message });
+    if (isRejection(text)) return new ErrorReply(400, 'Invalid JSON', { details: text.message });
     try {
       return { value: JSON.parse(text) };
     } catch (error) {
-      return new Refusal(400, 'Invalid JSON', { details: (error as Error).message });
+      return new ErrorReply(400, 'Invalid JSON', { details: (error as Error).message });
     }
   }
 }
 
-export function isFields(value: unknown): value is Fields {
+export function isJsonFields(value: unknown): value is JsonFields {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

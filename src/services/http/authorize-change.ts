@@ -2,26 +2,26 @@
  * Authorizes a change of apps or jobs just before the core gets it. Every route's change passes through here, so a route cannot forget a check.
  * A change is judged by the definitions that it replaces and by those that it creates or brings back. Pure.
  */
-import { isSame } from '../core/configuration.js';
+import { isDeepEqual } from '../core/configuration.js';
 import { appIdOf } from '../core/instance-id.js';
 import type { App, Deployment } from '../core/model.js';
-import type { AppChange, Change, GroupChange } from '../core/protocol.js';
+import type { AppChange, ServicesChange, GroupChange } from '../core/protocol.js';
 import { lastHealthyOf } from '../core/releases.js';
-import { isKept } from '../core/reservation-book.js';
+import { isReservationRetained } from '../core/reservation-book.js';
 import { revertedGroupsOf } from '../core/revert.js';
-import { isHalted } from '../core/rollouts.js';
+import { isRolloutHalted } from '../core/rollouts.js';
 import type { ServicesView } from '../core/view.js';
 import type { JobChange, JobsView } from '../jobs/protocol.js';
 import { parentOf } from '../spec/app-id.js';
 import { findGroupRoles, type GroupRoles, HIDDEN_MEMBERS, seesGroupOf } from './group-roles.js';
-import { belongsToOthers, type Permissions } from './permissions.js';
+import { hiddenIdMessage, type Permissions } from './permissions.js';
 
-type AppsChange = Extract<Change, { readonly type: 'apps' }>;
+type AppsChange = Extract<ServicesChange, { readonly type: 'apps' }>;
 /** The result of each check: the reason for a refusal, or undefined. */
 type Checks = Iterable<string | undefined>;
 
 /** Returns why the caller may not make the change, or undefined. */
-export function whyNotChangeApps(permissions: Permissions, view: ServicesView, change: Change): string | undefined {
+export function whyNotChangeApps(permissions: Permissions, view: ServicesView, change: ServicesChange): string | undefined {
   for (const reason of new AppChecks(permissions, view).of(change)) if (reason !== undefined) return reason;
   return undefined;
 }
@@ -33,7 +33,7 @@ export function whyNotChangeJob(permissions: Permissions, jobs: JobsView, change
   const existing = [current, run].filter((one) => one !== undefined);
   for (const workload of existing) {
     const reason = permissions.whyNotStop(workload);
-    if (reason !== undefined) return permissions.maySee(workload) ? reason : belongsToOthers(id);
+    if (reason !== undefined) return permissions.maySee(workload) ? reason : hiddenIdMessage(id);
   }
   if (change.type === 'put-job') return permissions.whyNotDefine(change.spec.run, current);
   const onlyStops =
@@ -46,7 +46,7 @@ export function jobIdOf(change: JobChange): string {
 }
 
 /** Returns the ids of the apps that the change names. */
-export function appIdsOf(view: ServicesView, change: Change): readonly string[] {
+export function appIdsOf(view: ServicesView, change: ServicesChange): readonly string[] {
   if (change.type === 'apps') return change.apps.map(({ id }) => id);
   if (change.type === 'kill') return [...new Set(change.instances.map(appIdOf))];
   return change.type === 'cancel' ? (view.deployments.get(change.deploymentId)?.affectedApps ?? []) : [change.appId];
@@ -60,7 +60,7 @@ class AppChecks {
     private readonly view: ServicesView,
   ) {}
 
-  *of(change: Change): Checks {
+  *of(change: ServicesChange): Checks {
     const ids = appIdsOf(this.view, change);
     // A request for a group also changes apps that it does not name, and their ids must not appear in a refusal.
     const ifHidden = change.type === 'apps' && change.groups !== undefined ? HIDDEN_MEMBERS : undefined;
@@ -69,7 +69,7 @@ class AppChecks {
     yield* this.#effectsOf(change, ids);
   }
 
-  #effectsOf(change: Change, ids: readonly string[]): Checks {
+  #effectsOf(change: ServicesChange, ids: readonly string[]): Checks {
     const { permissions, view } = this;
     switch (change.type) {
       case 'apps':
@@ -90,7 +90,7 @@ class AppChecks {
   #abortTarget(id: string): App | undefined {
     const rollout = this.view.rolloutOf(id);
     const versions = this.view.versionsOf(id);
-    if (rollout !== undefined && isHalted(rollout)) return lastHealthyOf(versions);
+    if (rollout !== undefined && isRolloutHalted(rollout)) return lastHealthyOf(versions);
     return versions.find(({ lastConfigChangeAt }) => lastConfigChangeAt === rollout?.from);
   }
 
@@ -119,14 +119,14 @@ class AppChecks {
         yield `Cannot cancel deployment ${id}: it also changes apps that you may not change. Wait until it has finished`;
   }
 
-  #stop(id: string, ifHidden = belongsToOthers(id)): string | undefined {
+  #stop(id: string, ifHidden = hiddenIdMessage(id)): string | undefined {
     const spec = this.view.apps.get(id)?.spec;
     const reason = spec && this.permissions.whyNotStop(spec);
     return spec === undefined || reason === undefined || this.permissions.maySee(spec) ? reason : ifHidden;
   }
 
   #destroyVolumes(id: string): string | undefined {
-    const reservations = this.view.reservationsOf(id).filter((one) => isKept(one) || one.state === 'lost');
+    const reservations = this.view.reservationsOf(id).filter((one) => isReservationRetained(one) || one.state === 'lost');
     const roles = [...new Set(reservations.map(({ role }) => role))];
     return roles.map((role) => this.permissions.whyNotDestroyVolumes(role)).find((reason) => reason !== undefined);
   }
@@ -138,7 +138,7 @@ class AppChecks {
       const roles = this.#rolesOf(group);
       if (roles === undefined) continue;
       const isOpen = roles.length === 0 || roles.some((role) => this.permissions.mayUseRole(role));
-      return isOpen ? undefined : `Cannot create ${id}: the group ${belongsToOthers(group)}`;
+      return isOpen ? undefined : `Cannot create ${id}: the group ${hiddenIdMessage(group)}`;
     }
     return undefined;
   }
@@ -148,7 +148,7 @@ class AppChecks {
     const { id } = group;
     const before = this.view.groups.get(id);
     const isGone = 'isGone' in group;
-    if (!isGone && before?.enforceRole === group.enforceRole && isSame(before.dependencies, group.dependencies))
+    if (!isGone && before?.enforceRole === group.enforceRole && isDeepEqual(before.dependencies, group.dependencies))
       return undefined;
     if (!isGone && group.enforceRole && !this.permissions.mayUseRole(id.slice(1)))
       return `Cannot set enforceRole on ${id}: you may not use role ${id.slice(1)}`;

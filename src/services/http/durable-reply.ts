@@ -8,15 +8,15 @@ import { createHash } from 'node:crypto';
 import { isRejection } from '../../base/rejection.js';
 import { joinParts } from '../../http/body-parts.js';
 import type { Exchange } from '../../http/exchange.js';
-import type { OnAccepted, Services } from '../shell/services.js';
+import type { OnAccepted, ActiveScheduler } from '../shell/services.js';
 import type { Receipt } from '../store/receipts.js';
 import { IDEMPOTENCY_KEY, IDEMPOTENCY_STATUS } from './idempotency-headers.js';
-import { Refusal, type Reply } from './reply.js';
+import { ErrorReply, type Reply } from './reply.js';
 
 export interface DurableRequest {
   readonly exchange: Exchange;
   readonly method: string;
-  readonly services: Services;
+  readonly services: ActiveScheduler;
   /** Set here. The route passes it on with its change. */
   onAccepted: OnAccepted | undefined;
   /** The route must be able to read the body again. */
@@ -28,24 +28,24 @@ type Route = () => Reply | Promise<Reply | undefined> | undefined;
 type RequestIdentity = Pick<Receipt, 'fingerprint' | 'key'>;
 
 const MAX_KEY_CHARS = 255;
-const BAD_KEY = new Refusal(400, `The ${IDEMPOTENCY_KEY} header must have 1 to ${MAX_KEY_CHARS} characters`);
-const REUSED_KEY = new Refusal(
+const BAD_KEY = new ErrorReply(400, `The ${IDEMPOTENCY_KEY} header must have 1 to ${MAX_KEY_CHARS} characters`);
+const REUSED_KEY = new ErrorReply(
   422,
   `This ${IDEMPOTENCY_KEY} was already used for a different request. Use a new key for each change`,
 );
-const NOT_APPLIED = new Refusal(
+const NOT_APPLIED = new ErrorReply(
   503,
   'The scheduler lost contact with the masters. This request changed nothing; try again',
   {},
   { 'Retry-After': '1' },
 );
-const OUTCOME_UNKNOWN = new Refusal(
+const OUTCOME_UNKNOWN = new ErrorReply(
   504,
   `The scheduler lost contact with the masters while it stored this change, so the change may or may not take effect. Check the current state, or repeat the request if it had an ${IDEMPOTENCY_KEY}`,
 );
 
 /** The requests with a key that each scheduling term is handling now. */
-const inFlight = new WeakMap<Services, Map<string, Promise<unknown>>>();
+const inFlight = new WeakMap<ActiveScheduler, Map<string, Promise<unknown>>>();
 
 export async function durableReply(request: DurableRequest, route: Route): Promise<Reply | undefined> {
   const key = request.exchange.header(IDEMPOTENCY_KEY.toLowerCase());
@@ -91,7 +91,7 @@ async function run(request: DurableRequest, route: Route, identity?: RequestIden
   return isAccepted ? OUTCOME_UNKNOWN : NOT_APPLIED;
 }
 
-async function replay(services: Services, { body, contentType, headers, status }: Receipt): Promise<Reply> {
+async function replay(services: ActiveScheduler, { body, contentType, headers, status }: Receipt): Promise<Reply> {
   if (!(await services.whenDurable())) return OUTCOME_UNKNOWN;
   return { status, body, contentType, headers: { ...headers, [IDEMPOTENCY_STATUS]: 'replayed' } };
 }

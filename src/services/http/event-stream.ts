@@ -6,8 +6,8 @@
  */
 import { systemClock } from '../../base/system/clock.js';
 import type { StreamWriter } from '../../http/stream-writer.js';
-import type { Told } from '../core/protocol.js';
-import type { Services } from '../shell/services.js';
+import type { PublishedEvent } from '../core/protocol.js';
+import type { ActiveScheduler } from '../shell/services.js';
 import type { ApiRequest } from './api-request.js';
 import { timestamp } from './marathon/times.js';
 import type { Permissions } from './permissions.js';
@@ -19,7 +19,7 @@ const MAX_WAITING = 1_024;
 const BURST_MS = 2_000;
 const MAX_WAITING_BYTES = 16 * 1024 * 1024;
 /** Interval of the check for slow subscribers and for loss of leadership. */
-const LOOK_MS = 1_000;
+const CHECK_INTERVAL_MS = 1_000;
 const KEEP_ALIVE_MS = 5_000;
 const STALL_MS = 75_000;
 /** Event types that Marathon clients must request by name, because python3-marathon fails on unknown types. */
@@ -43,13 +43,13 @@ export class EventStreams {
   readonly #readers = new Set<Reader>();
   #stop: (() => void) | undefined;
   #timer: NodeJS.Timeout | undefined;
-  #services: Services | undefined;
+  #services: ActiveScheduler | undefined;
   #quietSinceMs = 0;
-  readonly #current: () => Services | undefined;
+  readonly #current: () => ActiveScheduler | undefined;
   readonly #revocation: StreamRevocation;
 
   /** `current` returns the scheduler, or undefined on a standby. */
-  constructor(current: () => Services | undefined, revocation: StreamRevocation) {
+  constructor(current: () => ActiveScheduler | undefined, revocation: StreamRevocation) {
     this.#current = current;
     this.#revocation = revocation;
   }
@@ -71,7 +71,7 @@ export class EventStreams {
         stallMs: STALL_MS,
         endDeadlineMs: 1_000,
       },
-      observer: { onClosed: () => reader && this.#forget(reader) },
+      observer: { onClosed: () => reader && this.#removeReader(reader) },
     });
     if (writer === undefined) return;
     const types = new Set(query.getAll('event_type').flatMap((value) => value.split(',')));
@@ -87,13 +87,13 @@ export class EventStreams {
       behindSinceMs: 0,
     };
     this.#readers.add(reader);
-    this.#timer ??= setInterval(() => this.#look(), LOOK_MS).unref();
-    this.#onTold(eventOf('event_stream_attached', { remoteAddress: remoteIp }), reader);
+    this.#timer ??= setInterval(() => this.#checkReaders(), CHECK_INTERVAL_MS).unref();
+    this.#broadcast(eventOf('event_stream_attached', { remoteAddress: remoteIp }), reader);
   }
 
   /** Publishes an event that originates in the HTTP layer. */
-  tell(type: string, body: Told['body'], subjects?: Told['subjects']): void {
-    this.#onTold({ ...eventOf(type, body), subjects });
+  tell(type: string, body: PublishedEvent['body'], subjects?: PublishedEvent['subjects']): void {
+    this.#broadcast({ ...eventOf(type, body), subjects });
   }
 
   /** Closes all streams on shutdown or loss of leadership. Subscribers reconnect to the new scheduler. */
@@ -104,15 +104,15 @@ export class EventStreams {
     for (const { writer } of [...this.#readers]) writer.end();
   }
 
-  #follow(services: Services): void {
+  #follow(services: ActiveScheduler): void {
     if (services === this.#services) return;
     this.close();
     this.#services = services;
-    this.#stop = services.onTold((event) => this.#onTold(event));
+    this.#stop = services.onPublished((event) => this.#broadcast(event));
   }
 
   /** `origin` is the reader that the event is about, which may always see it. */
-  #onTold(event: Told, origin?: Reader): void {
+  #broadcast(event: PublishedEvent, origin?: Reader): void {
     const forms = new Map<boolean, Buffer>();
     for (const reader of this.#readers) {
       if (!isWanted(event, reader) || (reader !== origin && !isVisible(event, reader.rights))) continue;
@@ -136,7 +136,7 @@ export class EventStreams {
     cutIfBehind(reader);
   }
 
-  #look(): void {
+  #checkReaders(): void {
     // The term has ended, so subscribers must reconnect to the new scheduler.
     if (this.#current() !== this.#services) {
       this.close();
@@ -149,7 +149,7 @@ export class EventStreams {
     for (const { writer } of this.#readers) if (writer.queuedBytes === 0) writer.write(KEEP_ALIVE);
   }
 
-  #forget(reader: Reader): void {
+  #removeReader(reader: Reader): void {
     if (!this.#readers.delete(reader)) return;
     if (this.#readers.size === 0) {
       clearInterval(this.#timer);
@@ -159,17 +159,17 @@ export class EventStreams {
   }
 }
 
-function eventOf(type: string, body: Told['body']): Told {
+function eventOf(type: string, body: PublishedEvent['body']): PublishedEvent {
   return { isOurs: false, type, at: systemClock.now().unixMs, body };
 }
 
 /** The scheduler's connection to the masters concerns every reader. Other events without subjects are hidden from restricted readers. */
-function isVisible({ subjects = [], type }: Told, rights: Permissions): boolean {
+function isVisible({ subjects = [], type }: PublishedEvent, rights: Permissions): boolean {
   if (rights.seesAll || BY_NAME_ONLY.test(type)) return true;
   return subjects.length > 0 && subjects.every((subject) => rights.maySee(subject));
 }
 
-function isWanted({ isOurs, type }: Told, { hasOurs, types }: Reader): boolean {
+function isWanted({ isOurs, type }: PublishedEvent, { hasOurs, types }: Reader): boolean {
   if (isOurs && !hasOurs) return false;
   return types.size > 0 ? types.has(type) : hasOurs || !BY_NAME_ONLY.test(type);
 }
@@ -179,7 +179,7 @@ function cutIfBehind({ behindSinceMs, waiting, writer }: Reader): void {
 }
 
 /** Encodes a server-sent event. The JSON has no line breaks, so it is one `data:` line. */
-function writeEvent({ at, body, type }: Told, isLight: boolean): Buffer {
+function writeEvent({ at, body, type }: PublishedEvent, isLight: boolean): Buffer {
   const { plan } = body;
   const light = isLight && typeof plan === 'object' ? { ...body, plan: withoutGroups(plan) } : body;
   const data = JSON.stringify({ ...light, eventType: type, timestamp: timestamp(at) });

@@ -1,7 +1,7 @@
-/** `/mesoctl/v1/names`: streams task records to the DNS servers of standby processes, one JSON line per `TaskNews`. */
+/** `/mesoctl/v1/names`: streams task records to the DNS servers of standby processes, one JSON line per `DnsFeedBatch`. */
 import type { StreamLimits, StreamWriter } from '../../http/stream-writer.js';
 import { feedTasks } from '../dns/task-feed.js';
-import type { Services } from '../shell/services.js';
+import type { ActiveScheduler } from '../shell/services.js';
 import type { ApiRequest } from './api-request.js';
 import { json, type Reply } from './reply.js';
 import type { StreamRevocation } from './stream-revocation.js';
@@ -16,13 +16,13 @@ const LIMITS: StreamLimits = {
   endDeadlineMs: 1_000,
 };
 
-export class NameStreams {
+export class DnsFeedStreams {
   readonly #writers = new Set<StreamWriter>();
-  readonly #current: () => Services | undefined;
+  readonly #current: () => ActiveScheduler | undefined;
   readonly #revocation: StreamRevocation;
 
   /** `current` returns the scheduler, or undefined on a standby. */
-  constructor(current: () => Services | undefined, revocation: StreamRevocation) {
+  constructor(current: () => ActiveScheduler | undefined, revocation: StreamRevocation) {
     this.#current = current;
     this.#revocation = revocation;
   }
@@ -34,23 +34,23 @@ export class NameStreams {
     if (this.#writers.size >= MAX_READERS)
       return json({ message: `${MAX_READERS} follow the names already` }, { status: 503 });
     if (exchange.method === 'HEAD') return { status: 200 };
-    let room: Promise<void> | undefined;
-    let goOn: () => void = () => undefined;
+    let drained: Promise<void> | undefined;
+    let resume: () => void = () => undefined;
     const onBacklog = (isHigh: boolean) => {
-      if (!isHigh) return goOn();
-      room = new Promise((resolve) => {
-        goOn = resolve;
+      if (!isHigh) return resume();
+      drained = new Promise((resolve) => {
+        resume = resolve;
       });
     };
-    const observer = { onBacklog, onClosed: () => goOn() };
+    const observer = { onBacklog, onClosed: () => resume() };
     const writer = exchange.openStream({ contentType: 'application/x-ndjson', limits: LIMITS, observer });
     if (writer === undefined) return undefined;
     this.#writers.add(writer);
     this.#revocation.watch(exchange, writer);
     try {
-      for await (const news of feedTasks(services, () => !writer.isClosed && this.#current() === services)) {
-        writer.write(Buffer.from(`${JSON.stringify(news)}\n`));
-        await room;
+      for await (const batch of feedTasks(services, () => !writer.isClosed && this.#current() === services)) {
+        writer.write(Buffer.from(`${JSON.stringify(batch)}\n`));
+        await drained;
       }
     } finally {
       this.#writers.delete(writer);

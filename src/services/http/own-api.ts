@@ -1,22 +1,22 @@
 /** Route table of `/mesoctl/v1`, the extension API for everything that Marathon's lacks. The CLI and the UIs use it. */
 import { absoluteId } from '../spec/app-id.js';
 import type { ApiRequest } from './api-request.js';
-import { findWay, type Paths } from './find-way.js';
+import { matchRoute, type RouteTable } from './find-way.js';
 import { updateApps } from './marathon/app-changes.js';
 import { change } from './marathon/change.js';
 import { listApps, listProblems, showApp, showHistory } from './own-apps.js';
 import { listJobs, putJob, retryRun, showJob, startRun, switchJob } from './own-jobs.js';
-import { isRefusal, json, Refusal, type Reply, unknownApp } from './reply.js';
+import { isErrorReply, json, ErrorReply, type Reply, unknownApp } from './reply.js';
 
 const ACTIONS = ['promote', 'pause', 'resume', 'abort'] as const;
 
-type Way = (request: ApiRequest, id: string, part: string) => Reply | Promise<Reply>;
+type RouteHandler = (request: ApiRequest, id: string, part: string) => Reply | Promise<Reply>;
 
-export const OWN_PATHS: Paths<Way> = [
+export const EXTENSION_PATHS: RouteTable<RouteHandler> = [
   [/^apps$/, { get: listApps }],
   [/^apps\/(.+)$/, { get: (request, id) => showApp(request, absoluteId(id)) }],
   [/^histories\/(.+)$/, { get: (request, id) => showHistory(request, absoluteId(id)) }],
-  [/^rollouts\/(.+)$/, { post: (request, id) => steerRollout(request, absoluteId(id)) }],
+  [/^rollouts\/(.+)$/, { post: (request, id) => controlRollout(request, absoluteId(id)) }],
   [/^problems$/, { get: listProblems }],
   [/^defaults$/, { get: ({ rights: { defaults } }) => json({ role: defaults.role, user: defaults.user }) }],
   [/^jobs$/, { get: listJobs }],
@@ -31,9 +31,9 @@ export const OWN_PATHS: Paths<Way> = [
 ];
 
 /** Dispatches an extension API request. `path` is relative to `/mesoctl/v1`, without leading or trailing slashes. */
-export function answerOwn(request: ApiRequest, path: string): Reply | Promise<Reply> {
-  const found = findWay(OWN_PATHS, { base: '/mesoctl/v1', method: request.method, path });
-  return isRefusal(found) ? found : found.way(request, found.first, found.second);
+export function handleExtensionRequest(request: ApiRequest, path: string): Reply | Promise<Reply> {
+  const found = matchRoute(EXTENSION_PATHS, { base: '/mesoctl/v1', method: request.method, path });
+  return isErrorReply(found) ? found : found.way(request, found.first, found.second);
 }
 
 /** A dry run can be repeated safely, so its reply is not stored. */
@@ -42,11 +42,11 @@ function withoutReceipt(request: ApiRequest): ApiRequest {
   return request;
 }
 
-async function steerRollout(request: ApiRequest, id: string): Promise<Reply> {
+async function controlRollout(request: ApiRequest, id: string): Promise<Reply> {
   const fields = await request.readFields();
-  if (isRefusal(fields)) return fields;
+  if (isErrorReply(fields)) return fields;
   const action = ACTIONS.find((name) => name === fields.action);
-  if (action === undefined) return new Refusal(422, `"action" is one of ${ACTIONS.join(', ')}`);
+  if (action === undefined) return new ErrorReply(422, `"action" is one of ${ACTIONS.join(', ')}`);
   return change(request, (view) => {
     const app = view.apps.get(id);
     if (app === undefined || !request.rights.maySee(app.spec)) return unknownApp(id);

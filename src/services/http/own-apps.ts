@@ -10,8 +10,8 @@ import type { ServicesView } from '../core/view.js';
 import type { ApiRequest } from './api-request.js';
 import { inSlices, listInSlices } from './in-slices.js';
 import { deploymentsByApp } from './marathon/app-list.js';
-import { json, Refusal, type Reply, unknownApp } from './reply.js';
-import type { AppHistory, AppReport, FirstApps, ProblemsReport } from './reports.js';
+import { json, ErrorReply, type Reply, unknownApp } from './reply.js';
+import type { AppHistory, AppReport, AppListPage, ProblemsReport } from './reports.js';
 
 const MAX_ADDRESSES = 20;
 const MAX_PROBLEMS = 500;
@@ -22,10 +22,10 @@ export async function listApps({ query, rights, services }: ApiRequest): Promise
   const deployments = deploymentsByApp(view);
   const first = query.get('first');
   if (first !== null) {
-    if (!/^\d{1,4}$/.test(first)) return new Refusal(422, '"first" is a number below 10000');
+    if (!/^\d{1,4}$/.test(first)) return new ErrorReply(422, '"first" is a number below 10000');
     return json(await firstApps(view, apps, deployments, { first: Number(first), text: query.get('text') ?? '' }));
   }
-  const write = (app: App) => [reportOf(view, app, deployments.get(app.spec.id))];
+  const write = (app: App) => [appReportOf(view, app, deployments.get(app.spec.id))];
   return { status: 200, body: await listInSlices(apps, write, { before: '{"apps":[', after: ']}' }) };
 }
 
@@ -34,7 +34,7 @@ async function firstApps(
   apps: readonly App[],
   deployments: ReadonlyMap<string, readonly string[]>,
   { first, text }: { readonly first: number; readonly text: string },
-): Promise<FirstApps> {
+): Promise<AppListPage> {
   const fits = appFilter(text);
   const found: (Pick<AppReport, 'id' | 'state' | 'problem'> & { readonly app: App })[] = [];
   const now = Date.now();
@@ -48,7 +48,7 @@ async function firstApps(
   });
   const shown = found.sort(compareApps).slice(0, first);
   return {
-    apps: shown.map(({ app, id }) => reportOf(view, app, deployments.get(id))),
+    apps: shown.map(({ app, id }) => appReportOf(view, app, deployments.get(id))),
     total: apps.length,
     complete,
     fitting: found.length,
@@ -63,7 +63,7 @@ export function showApp({ rights, services }: ApiRequest, id: string): Reply {
   // Reservations of an earlier app with this id may belong to another role.
   const reservations = view.reservationsOf(id).filter((reservation) => rights.maySee(reservation));
   return json({
-    ...reportOf(view, app, deploymentsByApp(view).get(id), now),
+    ...appReportOf(view, app, deploymentsByApp(view).get(id), now),
     instances: instanceReportsOf(view, app, now),
     areHealthKillsHeld: view.areHealthKillsHeld || undefined,
     reservations,
@@ -90,7 +90,7 @@ export function showHistory({ rights, services: { view } }: ApiRequest, id: stri
 }
 
 /** Builds an app's report. Apps that are being deleted have one too, so users can follow the deletion. */
-export function reportOf(
+export function appReportOf(
   view: ServicesView,
   app: App,
   deployments: readonly string[] = [],

@@ -7,9 +7,9 @@
 import { type Caller, SERVICES_PRINCIPAL } from '../../security/caller.js';
 import type { Action } from '../../security/rules/actions.js';
 import type { ActionObject, Approver } from '../../security/rules/approver.js';
-import { isRoleOf } from '../../security/rules/matching.js';
+import { matchesRolePattern } from '../../security/rules/matching.js';
 import { isRootUser, mayActAsRoot } from '../../security/rules/root-user.js';
-import { mayUseEngine, onlyOfEngine } from '../placement/engine-needs.js';
+import { mayUseDockerEngine, dockerEngineOnlyFields } from '../placement/engine-needs.js';
 import type { CallerDefaults } from '../spec/account-defaults.js';
 import { persistentVolumesOf } from '../spec/app-traits.js';
 import { hasDockerSemantics, type ImageWorkload, ROOT_USER } from '../spec/image-semantics.js';
@@ -97,18 +97,18 @@ export class Permissions {
     const userFix = `. Set ${setting} in the definition, to one of: ${this.caller.runAs?.join(', ')}`;
     const whyNotAsUser = this.#whyNotAsUsers(workload, userFix);
     const engineFix =
-      hasDockerSemantics(workload) && mayUseEngine(workload)
+      hasDockerSemantics(workload) && mayUseDockerEngine(workload)
         ? '. A Docker engine needs root, so leave out --runtime docker'
         : '';
     if (whyNotAsUser !== undefined) return `${whyNotAsUser}${engineFix}`;
-    const engineKeys = onlyOfEngine(workload);
+    const engineKeys = dockerEngineOnlyFields(workload);
     const hasRootPower =
-      mayUseEngine(workload) ||
+      mayUseDockerEngine(workload) ||
       engineKeys.length > 0 ||
       (pod?.containers ?? [container]).some((one) => one?.linuxInfo !== undefined);
     if (hasRootPower && !mayActAsRoot(this.caller))
       return `${this.#name} may not run tasks as root, which containers of a Docker engine and linuxInfo take`;
-    if (engineKeys.length > 0 && !mayUseEngine(workload))
+    if (engineKeys.length > 0 && !mayUseDockerEngine(workload))
       return `Cannot use ${engineKeys.join(' and ')} with host user ${workload.hostUser}: containers of a Docker engine need "hostUser": "root" and the permission to run tasks as root`;
     if (persistentVolumesOf({ container }).length === 0) return undefined;
     return this.#whyNot(['reserve_resources', 'create_volumes'], { value: role }, `create volumes in role ${role}`);
@@ -117,7 +117,7 @@ export class Permissions {
   /** A Docker Engine runs an image as root whatever the task's user is. A stored definition that already may use one stays manageable. */
   whyNotDefine(workload: Workload, before: Workload | undefined): string | undefined {
     const gainsEngine =
-      mayUseEngine(workload) && (before === undefined || !mayUseEngine(before) || hasDockerSemantics(before));
+      mayUseDockerEngine(workload) && (before === undefined || !mayUseDockerEngine(before) || hasDockerSemantics(before));
     const reason = this.whyNotRun(workload);
     if (reason !== undefined || !gainsEngine) return reason;
     return this.#whyNotAsUsers({ role: workload.role, user: ROOT_USER });
@@ -155,7 +155,7 @@ export class Permissions {
 
   /** Points to --acls, unless the account's own roles explain the refusal. */
   #hint(action: Action, role: string): string {
-    const isOutOfBounds = this.caller.roles?.some((bound) => isRoleOf(bound, role)) === false;
+    const isOutOfBounds = this.caller.roles?.some((bound) => matchesRolePattern(bound, role)) === false;
     return isOutOfBounds ? '' : ` (see ${action} in --acls)`;
   }
 
@@ -175,7 +175,7 @@ export class Permissions {
 }
 
 /** The refusal for an id that the caller named, but may not see. */
-export function belongsToOthers(id: string): string {
+export function hiddenIdMessage(id: string): string {
   return `${id} belongs to a role that you may not use. Choose another id`;
 }
 

@@ -8,23 +8,23 @@ import { systemClock } from '../../base/system/clock.js';
 import type { Logger } from '../../base/system/logger.js';
 import { OperatorClient } from '../../client/operator-client.js';
 import { Auditor } from '../../http/audit/auditor.js';
-import { type Proven, Unproven } from '../../http/authenticator.js';
+import { type AuthenticationOutcome, AuthenticationFailure } from '../../http/authenticator.js';
 import type { Address } from '../../net/address.js';
-import { LEVELS, NOBODY } from '../../security/caller.js';
+import { ACCESS_LEVELS, ANONYMOUS_CALLER } from '../../security/caller.js';
 import { createApprover } from '../../security/rules/create-approver.js';
 import type { WhoAmI } from '../../wire/gen/mesoctl-security.js';
 import type { AccessControl } from './access-control.js';
 
 const TIMEOUT_MS = 5_000;
 
-const RESTRICTED_BY_ACLS = new Unproven(
+const RESTRICTED_BY_ACLS = new AuthenticationFailure(
   reject(
     'forbidden',
     'The --acls of the masters restrict you, and a scheduler that was started by hand cannot apply them. Start the masters with --services',
   ),
   {},
 );
-const UNKNOWN = new Unproven(reject('unauthenticated', 'Authentication is required: log in as at the masters'), {
+const UNKNOWN = new AuthenticationFailure(reject('unauthenticated', 'Authentication is required: log in as at the masters'), {
   'WWW-Authenticate': 'Basic realm="mesoctl-services", Bearer realm="mesoctl-services"',
 });
 
@@ -42,11 +42,11 @@ export function createRemoteAccessControl(options: RemoteOptions): AccessControl
   return {
     approver: createApprover({ hasAccounts: true }),
     auditor: authorities && new Auditor({ clock: systemClock, member: () => undefined, write }),
-    authenticate: ({ authorization }) => askMasters(options, authorization),
+    authenticate: ({ authorization }) => authenticateAtMasters(options, authorization),
   };
 }
 
-async function askMasters({ authorities, masters }: RemoteOptions, authorization: string | undefined): Promise<Proven> {
+async function authenticateAtMasters({ authorities, masters }: RemoteOptions, authorization: string | undefined): Promise<AuthenticationOutcome> {
   const access = { authorities: authorities?.(), authorization: () => authorization };
   const client = new OperatorClient({ masters, access, timeoutMs: TIMEOUT_MS });
   try {
@@ -54,20 +54,20 @@ async function askMasters({ authorities, masters }: RemoteOptions, authorization
     return callerOf(whoami);
   } catch (error) {
     if (error instanceof MesoError && error.code === 'NOT_AUTHENTICATED') return UNKNOWN;
-    return new Unproven(reject('unavailable', `The masters cannot be asked who you are: ${messageOf(error)}`), {});
+    return new AuthenticationFailure(reject('unavailable', `The masters cannot be asked who you are: ${messageOf(error)}`), {});
   } finally {
     client.close();
   }
 }
 
-function callerOf(whoami: WhoAmI | undefined): Proven {
+function callerOf(whoami: WhoAmI | undefined): AuthenticationOutcome {
   const { level, principal, roles = [], ruled, run_as: runAs = [], security } = whoami ?? { security: 'off' };
   if (ruled === true) return RESTRICTED_BY_ACLS;
-  if (principal === undefined) return security === 'required' ? UNKNOWN : NOBODY;
+  if (principal === undefined) return security === 'required' ? UNKNOWN : ANONYMOUS_CALLER;
   return {
     proof: level === undefined ? 'credentials' : 'token',
     principal,
-    level: LEVELS.find((name) => name === level?.toLowerCase()),
+    level: ACCESS_LEVELS.find((name) => name === level?.toLowerCase()),
     roles: roles.length === 0 ? undefined : roles,
     runAs: runAs.length === 0 ? undefined : runAs,
   };

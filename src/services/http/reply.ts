@@ -10,7 +10,7 @@ export interface Reply {
 }
 
 /** An HTTP error response. It is returned rather than thrown, so request parsers can pass it to the route. */
-export class Refusal implements Reply {
+export class ErrorReply implements Reply {
   readonly body: string;
 
   constructor(
@@ -23,8 +23,8 @@ export class Refusal implements Reply {
   }
 }
 
-export function isRefusal(value: unknown): value is Refusal {
-  return value instanceof Refusal;
+export function isErrorReply(value: unknown): value is ErrorReply {
+  return value instanceof ErrorReply;
 }
 
 export function json(value: unknown, options: Pick<Reply, 'headers'> & { readonly status?: number } = {}): Reply {
@@ -32,14 +32,14 @@ export function json(value: unknown, options: Pick<Reply, 'headers'> & { readonl
 }
 
 /** Returns a 422 validation error for the JSON field at `path`. */
-export function invalid(message: string, path: string, error: string): Refusal {
-  return new Refusal(422, message, { details: [{ path, errors: [error] }] });
+export function invalidFieldReply(message: string, path: string, error: string): ErrorReply {
+  return new ErrorReply(422, message, { details: [{ path, errors: [error] }] });
 }
 
-export function notAnObject(expected: string): Refusal {
-  return invalid('Invalid JSON', '/', `error.expected: ${expected}`);
+export function notAnObject(expected: string): ErrorReply {
+  return invalidFieldReply('Invalid JSON', '/', `error.expected: ${expected}`);
 }
 
-export function unknownApp(id: string, version?: string): Refusal {
-  return new Refusal(404, `App '${id}' does not exist${version === undefined ? '' : ` in version ${version}`}`);
+export function unknownApp(id: string, version?: string): ErrorReply {
+  return new ErrorReply(404, `App '${id}' does not exist${version === undefined ? '' : ` in version ${version}`}`);
 }

@@ -2,7 +2,7 @@
 import type { EndedTask } from '../core/ended-tasks.js';
 import type { App, ChangeNote, Instance, Rollout, TaskFailure } from '../core/model.js';
 import type { AppState, ServiceProblem } from '../core/problems.js';
-import type { SeenReservation, Wait } from '../core/view.js';
+import type { ReservationStatus, LaunchQueueStatus } from '../core/view.js';
 import type { Job, Run } from '../jobs/protocol.js';
 import type { AppSpec } from '../spec/app-spec.js';
 
@@ -34,20 +34,20 @@ export interface AppReport {
   readonly deployments: readonly string[];
   readonly rollout?: Rollout | undefined;
   readonly lastFailure?: TaskFailure | undefined;
-  readonly wait?: Wait | undefined;
+  readonly wait?: LaunchQueueStatus | undefined;
   readonly instances?: readonly InstanceReport[] | undefined;
   /** The most recently ended tasks, newest first. Present together with `instances`. */
   readonly endedTasks?: readonly EndedTask[] | undefined;
   /** True while the guard against mass kills holds back the kills for failed health checks. Present only together with `instances`. */
   readonly areHealthKillsHeld?: true | undefined;
-  readonly reservations?: readonly SeenReservation[] | undefined;
+  readonly reservations?: readonly ReservationStatus[] | undefined;
 }
 
 /**
  * Response of GET /mesoctl/v1/apps?first=100&text=shop: the first apps that match `text`, problems first
  * (client/app-order.ts). The counts are not limited by `first`.
  */
-export interface FirstApps {
+export interface AppListPage {
   readonly apps: readonly AppReport[];
   readonly total: number;
   /** Number of apps with all desired instances ready. `fitting` is the number that match the filter. */

@@ -3,9 +3,9 @@
  * The active scheduler handles requests; standbys forward them.
  */
 import type { Logger } from '../../base/system/logger.js';
-import type { Access } from '../../http/access.js';
-import { type Asking, type Proven, Unproven } from '../../http/authenticator.js';
-import type { AnswerForm, Exchange } from '../../http/exchange.js';
+import type { RouteAccess } from '../../http/access.js';
+import { type RequestCredentials, type AuthenticationOutcome, AuthenticationFailure } from '../../http/authenticator.js';
+import type { ResponseStyle, Exchange } from '../../http/exchange.js';
 import { createHostGuard } from '../../http/host-guard.js';
 import { type Route, Router } from '../../http/router.js';
 import { HttpServer } from '../../http/server.js';
@@ -13,31 +13,31 @@ import { type Address, formatAddress, hostAndPort } from '../../net/address.js';
 import type { SecurePort } from '../../net/secure-port.js';
 import type { Trust } from '../../net/trust.js';
 import type { Caller } from '../../security/caller.js';
-import type { Services } from '../shell/services.js';
+import type { ActiveScheduler } from '../shell/services.js';
 import type { AccessControl } from './access-control.js';
 import { ApiRequest } from './api-request.js';
 import { auditLineOf } from './audit-line.js';
 import { durableReply } from './durable-reply.js';
 import { EventStreams } from './event-stream.js';
-import { AppTexts } from './marathon/app-texts.js';
-import { type AboutScheduler, showLeader } from './marathon/info.js';
-import { answerMarathon } from './marathon/marathon-api.js';
+import { AppJsonCache } from './marathon/app-texts.js';
+import { type SchedulerInfo, showLeader } from './marathon/info.js';
+import { handleMarathonRequest } from './marathon/marathon-api.js';
 import { ping } from './marathon/ping.js';
 import { metricsAsJson, metricsAsText } from './metrics.js';
 import { showMetronomeInfo } from './metronome/info.js';
-import { answerMetronome } from './metronome/metronome-api.js';
-import { NameStreams } from './name-streams.js';
+import { handleMetronomeRequest } from './metronome/metronome-api.js';
+import { DnsFeedStreams } from './name-streams.js';
 import { namedIdsOf } from './named-ids.js';
-import { answerOwn } from './own-api.js';
+import { handleExtensionRequest } from './own-api.js';
 import { Permissions, type Workload } from './permissions.js';
 import { createRemoteAccessControl } from './remote-access-control.js';
-import { isRefusal, Refusal, type Reply } from './reply.js';
-import { passOn, readiness, type StandbyOptions } from './standby.js';
+import { isErrorReply, ErrorReply, type Reply } from './reply.js';
+import { forwardToScheduler, readiness, type StandbyOptions } from './standby.js';
 import { StreamRevocation } from './stream-revocation.js';
 
 export interface ServicesHttpOptions {
   /** Returns this process's scheduler, or undefined on a standby. */
-  services(): Services | undefined;
+  services(): ActiveScheduler | undefined;
   /** Returns the active scheduler's address on a standby, if known. */
   holder(): Address | undefined;
   readonly ip: string;
@@ -69,7 +69,7 @@ export interface ServicesHttp {
 type Handler = (request: ApiRequest, path: string) => Reply | Promise<Reply | undefined> | undefined;
 
 const CLOSE_GRACE_MS = 1_000;
-const FORM: AnswerForm = {
+const FORM: ResponseStyle = {
   headers: {
     'X-Frame-Options': 'DENY',
     'Cache-Control': 'no-cache, no-store, must-revalidate',
@@ -78,28 +78,28 @@ const FORM: AnswerForm = {
   },
   message: (message) => ({ contentType: 'application/json', body: JSON.stringify({ message }) }),
 };
-const OPEN: Access = { realm: 'open', need: 'nothing' };
+const OPEN: RouteAccess = { realm: 'open', need: 'nothing' };
 /** Only the process that schedules knows the caller, so `admit` checks the level and authorize-change.ts the object. */
-const KNOWN: Access = { realm: 'extension', need: 'nothing' };
+const KNOWN: RouteAccess = { realm: 'extension', need: 'nothing' };
 /** Placeholder caller on a standby, which forwards requests without authenticating them. */
-const NOT_ASKED: Caller = { proof: 'none' };
+const UNCHECKED_CALLER: Caller = { proof: 'none' };
 /** Path prefixes that the DC/OS tools add. */
 const PREFIXES = ['service/marathon', 'service/metronome'];
 
 export async function startHttp(options: ServicesHttpOptions): Promise<ServicesHttp> {
-  const port = new ServicesPort(options);
+  const port = new ServicesHttpServer(options);
   return await port.open();
 }
 
-class ServicesPort {
+class ServicesHttpServer {
   readonly #options: ServicesHttpOptions;
   readonly #events: EventStreams;
-  readonly #names: NameStreams;
+  readonly #names: DnsFeedStreams;
   readonly #server: HttpServer;
   readonly #standby: StandbyOptions;
   readonly #access: AccessControl;
   #port = 0;
-  #texts: { readonly services: Services; readonly apps: AppTexts } | undefined;
+  #texts: { readonly services: ActiveScheduler; readonly apps: AppJsonCache } | undefined;
 
   constructor(options: ServicesHttpOptions) {
     this.#options = options;
@@ -109,7 +109,7 @@ class ServicesPort {
     this.#access = options.accessControl ?? createRemoteAccessControl(options);
     const revocation = new StreamRevocation(this.#access);
     this.#events = new EventStreams(() => this.#scheduling, revocation);
-    this.#names = new NameStreams(() => this.#scheduling, revocation);
+    this.#names = new DnsFeedStreams(() => this.#scheduling, revocation);
     this.#server = new HttpServer({
       router: this.#routes(),
       hostGuard: createHostGuard([hostname, ...names]),
@@ -134,7 +134,7 @@ class ServicesPort {
   }
 
   /** The active scheduler. Undefined on a standby, and while the stored state is loading. */
-  get #scheduling(): Services | undefined {
+  get #scheduling(): ActiveScheduler | undefined {
     const services = this.#options.services();
     return services?.view.isLoaded === true ? services : undefined;
   }
@@ -143,7 +143,7 @@ class ServicesPort {
     return hostAndPort(this.#options.hostname, this.#port);
   }
 
-  get #about(): AboutScheduler {
+  get #about(): SchedulerInfo {
     const { defaultUser, masters } = this.#options;
     return { address: this.#address, port: this.#port, masters: masters.map(formatAddress).join(','), defaultUser };
   }
@@ -171,18 +171,18 @@ class ServicesPort {
         access: KNOWN,
         // Metrics are per process and are not forwarded, so monitoring scrapes every process.
         handle: (exchange) => {
-          const services = exchange.caller === NOT_ASKED ? undefined : this.#scheduling;
+          const services = exchange.caller === UNCHECKED_CALLER ? undefined : this.#scheduling;
           const rights = this.#permissionsOf(exchange);
           const whyNot = services && rights.whyNotReadMetrics();
           const visible = services && { jobs: services.jobs, maySee: (spec: Workload) => rights.maySee(spec) };
-          send(exchange, whyNot === undefined ? write(services?.view, visible) : new Refusal(403, whyNot));
+          send(exchange, whyNot === undefined ? write(services?.view, visible) : new ErrorReply(403, whyNot));
         },
       });
     router.add(
       '/v2',
       this.#route('/v2', (request, path) => {
         if (path === 'events' && request.method === 'GET') return this.#openEvents(request, false);
-        return answerMarathon({ request, texts: this.#textsOf(request.services), about: this.#about }, path);
+        return handleMarathonRequest({ request, texts: this.#textsOf(request.services), about: this.#about }, path);
       }),
     );
     for (const [path, show] of [
@@ -193,14 +193,14 @@ class ServicesPort {
     for (const version of ['v0', 'v1'])
       router.add(
         `/${version}`,
-        this.#route(`/${version}`, (request, path) => answerMetronome(request, `${version}/${path}`)),
+        this.#route(`/${version}`, (request, path) => handleMetronomeRequest(request, `${version}/${path}`)),
       );
     router.add(
       '/mesoctl/v1',
       this.#route('/mesoctl/v1', (request, path) => {
         if (path === 'events' && request.method === 'GET') return this.#openEvents(request, true);
         if (path === 'names' && request.method === 'GET') return this.#names.serve(request);
-        return answerOwn(request, path);
+        return handleExtensionRequest(request, path);
       }),
     );
     return router;
@@ -226,8 +226,8 @@ class ServicesPort {
     };
   }
 
-  #authenticate({ remoteIp, request }: Asking): Proven | Promise<Proven> {
-    if (this.#scheduling === undefined) return NOT_ASKED;
+  #authenticate({ remoteIp, request }: RequestCredentials): AuthenticationOutcome | Promise<AuthenticationOutcome> {
+    if (this.#scheduling === undefined) return UNCHECKED_CALLER;
     return this.#access.authenticate({ authorization: request.headers.authorization, remoteIp });
   }
 
@@ -238,19 +238,19 @@ class ServicesPort {
   /**
    * Returns the local scheduler for an authenticated request. Undefined if the request has been forwarded or rejected.
    */
-  async #servicesFor(exchange: Exchange): Promise<Services | undefined> {
-    if (this.#scheduling === undefined || exchange.caller === NOT_ASKED) {
-      if ((await passOn(exchange, this.#standby)) === 'answered') return undefined;
+  async #servicesFor(exchange: Exchange): Promise<ActiveScheduler | undefined> {
+    if (this.#scheduling === undefined || exchange.caller === UNCHECKED_CALLER) {
+      if ((await forwardToScheduler(exchange, this.#standby)) === 'answered') return undefined;
       // The request arrived before this process took over, so it has not been authenticated yet.
       const proven = await this.#authenticate(exchange);
-      if (proven instanceof Unproven) {
+      if (proven instanceof AuthenticationFailure) {
         exchange.reject(proven.rejection, proven.headers);
         return undefined;
       }
       exchange.caller = proven;
     }
     const services = this.#scheduling;
-    if (services === undefined || exchange.caller === NOT_ASKED) {
+    if (services === undefined || exchange.caller === UNCHECKED_CALLER) {
       exchange.sendMessage(503, 'Who schedules has just changed: try again', { 'Retry-After': '1' });
       return undefined;
     }
@@ -272,8 +272,8 @@ class ServicesPort {
     return { 'X-Marathon-Leader': `${scheme}://${this.#address}` };
   }
 
-  #textsOf(services: Services): AppTexts {
-    if (this.#texts?.services !== services) this.#texts = { services, apps: new AppTexts(services.view) };
+  #textsOf(services: ActiveScheduler): AppJsonCache {
+    if (this.#texts?.services !== services) this.#texts = { services, apps: new AppJsonCache(services.view) };
     return this.#texts.apps;
   }
 
@@ -295,7 +295,7 @@ async function admit(request: ApiRequest, base: string, path: string): Promise<b
   if (whyNot === undefined) return true;
   // A request that creates something names it only in its body.
   const read = isChange ? await request.readJson() : undefined;
-  if (read !== undefined && !isRefusal(read)) audit(read.value);
+  if (read !== undefined && !isErrorReply(read)) audit(read.value);
   exchange.sendMessage(403, whyNot);
   return false;
 }

@@ -17,18 +17,18 @@ import { json, type Reply } from './reply.js';
 export const VIA = 'X-Marathon-Via';
 const CONNECT_MS = 3_000;
 /** Response timeout. A change may wait for the store, and a large list is slow to build. */
-const ANSWER_MS = 30_000;
-const LOOK_MS = 100;
+const RESPONSE_TIMEOUT_MS = 30_000;
+const POLL_INTERVAL_MS = 100;
 /** How long a request waits for an active scheduler. Most takeovers finish within this time. */
-const PATIENCE_MS = 8_000;
+const TAKEOVER_WAIT_MS = 8_000;
 
-const NOBODY_SCHEDULES = 'Could not determine the current leader';
+const NO_LEADER_MESSAGE = 'Could not determine the current leader';
 const OUTCOME_UNKNOWN =
   'The connection to the scheduler was lost before it answered, so the change may or may not take effect. Check the current state, or repeat the request if it had an Idempotency-Key';
-const SOON = { 'Retry-After': '1' };
+const RETRY_AFTER = { 'Retry-After': '1' };
 
 /** Headers that are not forwarded: hop-by-hop headers (RFC 9110, 7.6.1) and those that the proxy sets. */
-const OWN_HEADERS: ReadonlySet<string> = new Set([
+const HOP_HEADERS: ReadonlySet<string> = new Set([
   'connection',
   'content-encoding',
   'content-length',
@@ -44,7 +44,7 @@ const OWN_HEADERS: ReadonlySet<string> = new Set([
   'upgrade',
 ]);
 /** Browser origin headers. They were already checked against the original Host, and are not forwarded. */
-const JUDGED = /^(?:origin|referer|sec-fetch-.*)$/;
+const ORIGIN_HEADERS = /^(?:origin|referer|sec-fetch-.*)$/;
 
 export interface StandbyOptions {
   /** HOST:PORT of this process. */
@@ -60,17 +60,17 @@ export interface StandbyOptions {
  * Forwards a request to the active scheduler. Returns `answered` once a response is sent or streaming, or `ours` if
  * this process has taken over and the caller must handle it.
  */
-export async function passOn(exchange: Exchange, options: StandbyOptions): Promise<'answered' | 'ours'> {
+export async function forwardToScheduler(exchange: Exchange, options: StandbyOptions): Promise<'answered' | 'ours'> {
   const self = options.self();
   const via = exchange.header(VIA.toLowerCase());
   if (via?.split(/\s*,\s*/).includes(viaOf(self)) === true) {
     exchange.sendMessage(502, 'Detected proxying loop.');
     return 'answered';
   }
-  const untilMs = performance.now() + PATIENCE_MS;
+  const untilMs = performance.now() + TAKEOVER_WAIT_MS;
   const holder = await findHolder(options, self, exchange, untilMs);
   if (options.isScheduling()) return 'ours';
-  if (holder === undefined) exchange.sendMessage(503, NOBODY_SCHEDULES, SOON);
+  if (holder === undefined) exchange.sendMessage(503, NO_LEADER_MESSAGE, RETRY_AFTER);
   else if (/\/(?:v2|mesoctl\/v1)\/events\/?$/.test(exchange.path))
     exchange.send({
       status: 302,
@@ -87,7 +87,7 @@ export async function passOn(exchange: Exchange, options: StandbyOptions): Promi
 /** `GET /ready`, for load balancers: 200 if this process schedules or knows which process does. */
 export function readiness({ holder, isScheduling }: StandbyOptions): Reply {
   if (isScheduling() || holder() !== undefined) return json({ message: 'ready' });
-  return json({ message: NOBODY_SCHEDULES }, { status: 503, headers: SOON });
+  return json({ message: NO_LEADER_MESSAGE }, { status: 503, headers: RETRY_AFTER });
 }
 
 export function viaOf(self: string): string {
@@ -107,7 +107,7 @@ async function findHolder(
   while (performance.now() < untilMs && !exchange.isClosed) {
     const holder = options.holder();
     if (options.isScheduling() || (holder !== undefined && formatAddress(holder) !== self)) return holder;
-    await sleep(LOOK_MS);
+    await sleep(POLL_INTERVAL_MS);
   }
   return undefined;
 }
@@ -129,13 +129,13 @@ async function forward(
   for (let holder: Address | undefined = first; holder !== undefined && !options.isScheduling(); ) {
     current = requestTo(holder, exchange, options, body.length);
     if ((await send(exchange, current, { ...options, target: holder }, body)) === 'answered') return 'answered';
-    await sleep(LOOK_MS);
+    await sleep(POLL_INTERVAL_MS);
     holder = await findHolder(options, options.self(), exchange, untilMs);
   }
   // A change cannot be handled here any more, because its body has been read.
   if (options.isScheduling() && isRead(exchange)) return 'ours';
-  if (options.holder() === undefined) exchange.sendMessage(503, NOBODY_SCHEDULES, SOON);
-  else exchange.sendMessage(502, 'Connection to leader refused.', SOON);
+  if (options.holder() === undefined) exchange.sendMessage(503, NO_LEADER_MESSAGE, RETRY_AFTER);
+  else exchange.sendMessage(502, 'Connection to leader refused.', RETRY_AFTER);
   return 'answered';
 }
 
@@ -165,13 +165,13 @@ function send(
   const onConnected = () => {
     isConnected = true;
     clearTimeout(timer);
-    timer = setTimeout(timeOut, ANSWER_MS);
+    timer = setTimeout(timeOut, RESPONSE_TIMEOUT_MS);
   };
   // A partition closes no connection. It shows as the masters naming another scheduler, or none.
   const watch = setInterval(() => {
     const current = holder();
     if (current === undefined || formatAddress(current) !== formatAddress(target)) call.destroy(new Error('replaced'));
-  }, LOOK_MS);
+  }, POLL_INTERVAL_MS);
   const stopTimers = () => {
     clearTimeout(timer);
     clearInterval(watch);
@@ -201,7 +201,7 @@ function send(
 
 function requestHeaders(exchange: Exchange, holder: Address, self: string, length: number): OutgoingHttpHeaders {
   const { headers, remoteIp } = exchange;
-  const kept = Object.entries(headers).filter(([name]) => !OWN_HEADERS.has(name) && !JUDGED.test(name));
+  const kept = Object.entries(headers).filter(([name]) => !HOP_HEADERS.has(name) && !ORIGIN_HEADERS.test(name));
   return {
     ...Object.fromEntries(kept),
     Host: formatAddress(holder),
@@ -212,6 +212,6 @@ function requestHeaders(exchange: Exchange, holder: Address, self: string, lengt
 }
 
 function answerHeaders(headers: IncomingHttpHeaders, self: string): OutgoingHttpHeaders {
-  const isOwn = (name: string) => OWN_HEADERS.has(name) && !name.startsWith('content-');
+  const isOwn = (name: string) => HOP_HEADERS.has(name) && !name.startsWith('content-');
   return { ...Object.fromEntries(Object.entries(headers).filter(([name]) => !isOwn(name))), [VIA]: viaOf(self) };
 }

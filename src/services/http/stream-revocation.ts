@@ -2,10 +2,10 @@
  * Closes streams whose caller has lost or changed its rights. Credentials are checked again whenever the master reports a change of accounts, and
  * once a second, because tokens also expire.
  */
-import { type Proven, Unproven } from '../../http/authenticator.js';
+import { type AuthenticationOutcome, AuthenticationFailure } from '../../http/authenticator.js';
 import type { Exchange } from '../../http/exchange.js';
 import type { StreamWriter } from '../../http/stream-writer.js';
-import { type Caller, isServices } from '../../security/caller.js';
+import { type Caller, isServicesCaller } from '../../security/caller.js';
 import type { AccessControl, RequestCredentials } from './access-control.js';
 
 const REVIEW_MS = 1_000;
@@ -28,7 +28,7 @@ export class StreamRevocation {
   /** Watches the stream until it closes. Callers without an account have nothing that could be revoked. */
   watch(exchange: Exchange, writer: StreamWriter): void {
     const { caller, remoteIp } = exchange;
-    if (caller.level === undefined || caller.isRoot === true || isServices(caller)) return;
+    if (caller.level === undefined || caller.isRoot === true || isServicesCaller(caller)) return;
     this.#readers.set(writer, { authorization: exchange.header('authorization'), caller, remoteIp });
     this.#timer ??= setInterval(() => this.#reviewsRunning === 0 && void this.#review(), REVIEW_MS).unref();
   }
@@ -40,7 +40,7 @@ export class StreamRevocation {
       this.#timer = undefined;
       return;
     }
-    const answers = new Map<string | undefined, Proven | Promise<Proven>>();
+    const answers = new Map<string | undefined, AuthenticationOutcome | Promise<AuthenticationOutcome>>();
     const reviews = Array.from(this.#readers, async ([writer, reader]) => {
       const answer = answers.get(reader.authorization) ?? this.#control.authenticate(reader);
       answers.set(reader.authorization, answer);
@@ -53,7 +53,7 @@ export class StreamRevocation {
   }
 }
 
-function hasSameRights(before: Caller, now: Proven): boolean {
+function hasSameRights(before: Caller, now: AuthenticationOutcome): boolean {
   const rightsOf = ({ level, principal, roles, runAs }: Caller) => JSON.stringify([principal, level, roles, runAs]);
-  return !(now instanceof Unproven) && rightsOf(before) === rightsOf(now);
+  return !(now instanceof AuthenticationFailure) && rightsOf(before) === rightsOf(now);
 }

@@ -4,50 +4,50 @@ import type { JobsHost } from '../core/jobs-part.js';
 import { dnsLabelOf } from '../spec/dns-label.js';
 import { isSpecErrors } from '../spec/spec-errors.js';
 import { type NextDue, nextDueOf } from './due-times.js';
-import type { JobBook } from './job-book.js';
+import type { JobTable } from './job-book.js';
 import type { JobSpec, RunSpec, Schedule } from './job-spec.js';
-import type { Job, JobAnswer, JobChange, Run } from './protocol.js';
-import { isOver, newRun } from './run.js';
-import { runIdByHand } from './run-id.js';
-import type { RunKeeper } from './run-keeper.js';
+import type { Job, JobChangeResult, JobChange, Run } from './protocol.js';
+import { isRunFinished, newRun } from './run.js';
+import { manualRunId } from './run-id.js';
+import type { RunTracker } from './run-keeper.js';
 import { readSchedules } from './schedule/read-schedules.js';
 
-export interface JobsDesk {
-  readonly book: JobBook;
-  readonly keeper: RunKeeper;
+export interface JobRequestContext {
+  readonly book: JobTable;
+  readonly keeper: RunTracker;
   readonly host: JobsHost;
   readonly nextDue: NextDue;
   readonly random: Random;
 }
 
 /** Per-run overrides: a replacement command and additional environment variables. */
-type Given = Pick<RunSpec, 'args'> & { readonly env?: RunSpec['env'] | undefined };
+type RunOverrides = Pick<RunSpec, 'args'> & { readonly env?: RunSpec['env'] | undefined };
 
 type PutJob = Extract<JobChange, { readonly type: 'put-job' }>;
 type RetryRun = Extract<JobChange, { readonly type: 'retry-run' }>;
 
 /** Maximum number of active runs per job. */
-export const MOST_LIVE = 1_000;
+export const MAX_ACTIVE_RUNS = 1_000;
 
-export function answerToJobs(change: JobChange, desk: JobsDesk): JobAnswer {
-  if (change.type === 'put-job') return putJob(change, desk);
-  const job = desk.book.jobs.get(change.jobId);
+export function handleJobRequest(change: JobChange, context: JobRequestContext): JobChangeResult {
+  if (change.type === 'put-job') return putJob(change, context);
+  const job = context.book.jobs.get(change.jobId);
   if (job === undefined) return { type: 'unknown', what: `Job '${change.jobId}'` };
   switch (change.type) {
     case 'delete-job':
-      return deleteJob(job, change.stopsRuns, desk);
+      return deleteJob(job, change.stopsRuns, context);
     case 'run-job':
-      return runJob(job, change, desk);
+      return runJob(job, change, context);
     case 'stop-run':
-      return stopRun(job, change.runId, desk);
+      return stopRun(job, change.runId, context);
     case 'retry-run':
-      return retryRun(job, change, desk);
+      return retryRun(job, change, context);
     case 'switch-job':
-      return switchJob(job, change.isEnabled, desk);
+      return switchJob(job, change.isEnabled, context);
   }
 }
 
-function putJob({ isDryRun = false, isNew = false, spec }: PutJob, { book, host, nextDue }: JobsDesk): JobAnswer {
+function putJob({ isDryRun = false, isNew = false, spec }: PutJob, { book, host, nextDue }: JobRequestContext): JobChangeResult {
   const now = host.now.unixMs;
   const before = book.jobs.get(spec.id);
   if (before !== undefined && isNew) return refuse(409, `a job with id "${spec.id}" already exists`);
@@ -84,15 +84,15 @@ function timesOf(schedules: readonly Schedule[]): string {
 }
 
 /** Enables or disables all schedules of a job. Runs that were due while it was disabled are not made up. */
-function switchJob(job: Job, isEnabled: boolean, desk: JobsDesk): JobAnswer {
+function switchJob(job: Job, isEnabled: boolean, context: JobRequestContext): JobChangeResult {
   const { spec } = job;
   if (spec.schedules.length === 0) return refuse(409, `job "${spec.id}" has no schedule: it runs only when asked to`);
   if (spec.schedules.every(({ enabled }) => enabled === isEnabled)) return { type: 'job', job };
   const schedules = spec.schedules.map((schedule) => ({ ...schedule, enabled: isEnabled }));
-  return putJob({ type: 'put-job', spec: { ...spec, schedules } }, desk);
+  return putJob({ type: 'put-job', spec: { ...spec, schedules } }, context);
 }
 
-function deleteJob({ spec }: Job, stopsRuns: boolean, { book, host, keeper }: JobsDesk): JobAnswer {
+function deleteJob({ spec }: Job, stopsRuns: boolean, { book, host, keeper }: JobRequestContext): JobChangeResult {
   const live = [...book.liveOf(spec.id).values()];
   if (!stopsRuns && live.some(({ ending }) => ending !== 'stopped'))
     return refuse(409, `job "${spec.id}" has ${live.length === 1 ? 'a run' : `${live.length} runs`} under way`);
@@ -104,11 +104,11 @@ function deleteJob({ spec }: Job, stopsRuns: boolean, { book, host, keeper }: Jo
 
 function runJob(
   { spec }: Job,
-  { args, env, isAttached }: Given & Pick<Run, 'isAttached'>,
-  { book, host, keeper, random }: JobsDesk,
-): JobAnswer {
-  if (book.liveOf(spec.id).size >= MOST_LIVE)
-    return refuse(409, `job "${spec.id}" has ${MOST_LIVE} runs under way: stop some, or wait`);
+  { args, env, isAttached }: RunOverrides & Pick<Run, 'isAttached'>,
+  { book, host, keeper, random }: JobRequestContext,
+): JobChangeResult {
+  if (book.liveOf(spec.id).size >= MAX_ACTIVE_RUNS)
+    return refuse(409, `job "${spec.id}" has ${MAX_ACTIVE_RUNS} runs under way: stop some, or wait`);
   const now = host.now.unixMs;
   const own = {
     ...spec.run,
@@ -117,7 +117,7 @@ function runJob(
   };
   const isAsIs = args === undefined && env === undefined;
   const run = newRun({
-    id: runIdByHand(spec.id, now, random),
+    id: manualRunId(spec.id, now, random),
     spec: isAsIs ? spec : { ...spec, run: own },
     given: isAsIs ? undefined : { hasArgs: args !== undefined, variables: Object.keys(env ?? {}) },
     ...(isAttached === true ? { isAttached } : {}),
@@ -128,7 +128,7 @@ function runJob(
   return { type: 'run', run };
 }
 
-function stopRun({ spec }: Job, runId: string, { book, host, keeper }: JobsDesk): JobAnswer {
+function stopRun({ spec }: Job, runId: string, { book, host, keeper }: JobRequestContext): JobChangeResult {
   const run = book.liveOf(spec.id).get(runId);
   if (run !== undefined) keeper.stop(run, host);
   else if (!book.runsOf(spec.id).some(({ id }) => id === runId)) return unknownRun(spec, runId);
@@ -136,24 +136,24 @@ function stopRun({ spec }: Job, runId: string, { book, host, keeper }: JobsDesk)
 }
 
 /** Repeats a run with the job's current definition, because users often fix the job before retrying. */
-function retryRun(job: Job, { isAttached, runId }: RetryRun, desk: JobsDesk): JobAnswer {
-  const run = desk.book.runsOf(job.spec.id).find(({ id }) => id === runId);
+function retryRun(job: Job, { isAttached, runId }: RetryRun, context: JobRequestContext): JobChangeResult {
+  const run = context.book.runsOf(job.spec.id).find(({ id }) => id === runId);
   if (run === undefined) return unknownRun(job.spec, runId);
-  if (!isOver(run)) return refuse(409, `${runId} is not over: wait for it, or stop it`);
-  return runJob(job, { ...givenTo(run), isAttached }, desk);
+  if (!isRunFinished(run)) return refuse(409, `${runId} is not over: wait for it, or stop it`);
+  return runJob(job, { ...overridesOf(run), isAttached }, context);
 }
 
-function givenTo({ given, spec: { run } }: Run): Given {
+function overridesOf({ given, spec: { run } }: Run): RunOverrides {
   if (given === undefined) return {};
   const variables = new Set(given.variables);
   const env = Object.fromEntries(Object.entries(run.env).filter(([name]) => variables.has(name)));
   return { args: given.hasArgs ? run.args : undefined, env };
 }
 
-function unknownRun({ id }: JobSpec, runId: string): JobAnswer {
+function unknownRun({ id }: JobSpec, runId: string): JobChangeResult {
   return { type: 'unknown', what: `Run '${runId}' of job '${id}'` };
 }
 
-function refuse(status: 409 | 422, message: string): JobAnswer {
+function refuse(status: 409 | 422, message: string): JobChangeResult {
   return { type: 'refused', status, message };
 }

@@ -1,9 +1,9 @@
 /** Decides which due times of a job start a run and which were missed. Pure. */
 import type { JobSpec, Schedule } from './job-spec.js';
 import type { Job, Run } from './protocol.js';
-import type { When } from './schedule/next-due.js';
+import type { CronSchedule } from './schedule/next-due.js';
 
-export type NextDue = (when: When, after: number) => number | undefined;
+export type NextDue = (when: CronSchedule, after: number) => number | undefined;
 
 export interface DueTime {
   readonly at: number;
@@ -18,11 +18,11 @@ export const SLACK_MS = 60_000;
  * Largest backward clock step that leaves due times unchanged. Runs are not repeated; the schedule resumes when the
  * clock has caught up.
  */
-const CATCHES_UP_MS = 3 * 60 * 60_000;
+const MAX_CLOCK_STEP_MS = 3 * 60 * 60_000;
 /** Minimum interval between two due times. */
-const SHORTEST_MS = 60_000;
+const MIN_INTERVAL_MS = 60_000;
 /** Maximum number of missed runs recorded at once. Only the earliest are recorded. */
-const MOST_MISSED = 20;
+const MAX_MISSED_RUNS = 20;
 
 /** Returns the next due time across all enabled schedules, or undefined if there is none. */
 export function nextDueOf({ schedules }: JobSpec, after: number, nextDue: NextDue): number | undefined {
@@ -34,8 +34,8 @@ export function nextDueOf({ schedules }: JobSpec, after: number, nextDue: NextDu
  * Whether the due time was computed while the clock was far ahead. Unless it is recomputed, the job would be idle until
  * then.
  */
-export function isDueTooLate({ nextDueAt = 0, version }: Job, runs: readonly Run[], now: number): boolean {
-  const limit = now + CATCHES_UP_MS;
+export function isDueTimeFromFutureClock({ nextDueAt = 0, version }: Job, runs: readonly Run[], now: number): boolean {
+  const limit = now + MAX_CLOCK_STEP_MS;
   return nextDueAt > limit && (Date.parse(version) > limit || runs.some(({ dueAt }) => dueAt > limit));
 }
 
@@ -52,7 +52,7 @@ export function dueTimes(spec: JobSpec, first: number, now: number, nextDue: Nex
   if (second === undefined || second > now) return { times: [dueAt(spec, first, now, nextDue)], next: second };
   const newest = newestDue(spec, second, now, nextDue);
   const missed: DueTime[] = [];
-  for (let at: number | undefined = first; at !== undefined && at < newest && missed.length < MOST_MISSED; ) {
+  for (let at: number | undefined = first; at !== undefined && at < newest && missed.length < MAX_MISSED_RUNS; ) {
     missed.push({ at, schedule: scheduleAt(spec, at, nextDue), isMissed: true });
     at = nextDueOf(spec, at, nextDue);
   }
@@ -61,18 +61,18 @@ export function dueTimes(spec: JobSpec, first: number, now: number, nextDue: Nex
 
 function dueAt(spec: JobSpec, at: number, now: number, nextDue: NextDue): DueTime {
   const schedule = scheduleAt(spec, at, nextDue);
-  return { at, schedule, isMissed: now - at > latenessOf(schedule) };
+  return { at, schedule, isMissed: now - at > maxLatenessMs(schedule) };
 }
 
 /** How late a run may still begin, in ms. */
-export function latenessOf({ startingDeadlineSeconds }: Schedule): number {
+export function maxLatenessMs({ startingDeadlineSeconds }: Schedule): number {
   return Math.max(SLACK_MS, startingDeadlineSeconds * 1000);
 }
 
 /** Finds the latest past due time by binary search, because the scheduler may have been down for weeks. */
 function newestDue(spec: JobSpec, known: number, now: number, nextDue: NextDue): number {
   let newest = known;
-  for (let end = now; end - newest >= SHORTEST_MS; ) {
+  for (let end = now; end - newest >= MIN_INTERVAL_MS; ) {
     const middle = (newest + end) / 2;
     const next = nextDueOf(spec, middle, nextDue);
     if (next !== undefined && next <= now) newest = next;

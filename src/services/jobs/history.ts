@@ -3,13 +3,13 @@
  * failures.
  */
 import type { Run, RunTotals } from './protocol.js';
-import { isOver } from './run.js';
+import { isRunFinished } from './run.js';
 
-const KEPT = { succeeded: 50, failed: 50, unmade: 20 } as const;
+const MAX_RUNS_BY_OUTCOME = { succeeded: 50, failed: 50, unmade: 20 } as const;
 /** Above this many ended runs of all jobs together, histories are shortened. A run takes about 1 kB of memory. */
 const MAX_TOTAL_RUNS = 30_000;
 /** No history is shortened to fewer runs of each kind. */
-const MIN_KEPT = 3;
+const MIN_RUNS_BY_OUTCOME = 3;
 
 /** `totals` counts all jobs, and the ended runs that they keep. */
 export function addToHistory(
@@ -17,12 +17,12 @@ export function addToHistory(
   run: Run,
   totals: { readonly jobs: number; readonly runs: number },
 ): readonly Run[] {
-  const share = Math.max(MIN_KEPT, Math.floor(MAX_TOTAL_RUNS / totals.jobs / Object.keys(KEPT).length));
+  const share = Math.max(MIN_RUNS_BY_OUTCOME, Math.floor(MAX_TOTAL_RUNS / totals.jobs / Object.keys(MAX_RUNS_BY_OUTCOME).length));
   const limit = totals.runs < MAX_TOTAL_RUNS ? Number.POSITIVE_INFINITY : share;
   const counts = { succeeded: 0, failed: 0, unmade: 0 };
   return [{ ...run, totals: totalsOf([run, ...runs]) }, ...runs].filter((one) => {
     const kind = kindOf(one);
-    return ++counts[kind] <= Math.min(KEPT[kind], limit);
+    return ++counts[kind] <= Math.min(MAX_RUNS_BY_OUTCOME[kind], limit);
   });
 }
 
@@ -33,12 +33,12 @@ export function totalsOf(runs: readonly Run[]): RunTotals {
     const { state, totals } = run;
     if (totals !== undefined) return { succeeded: succeeded + totals.succeeded, failed: failed + totals.failed };
     if (state === 'succeeded') succeeded++;
-    else if (isOver(run) && state !== 'skipped') failed++;
+    else if (isRunFinished(run) && state !== 'skipped') failed++;
   }
   return { succeeded, failed };
 }
 
-function kindOf({ state }: Run): keyof typeof KEPT {
+function kindOf({ state }: Run): keyof typeof MAX_RUNS_BY_OUTCOME {
   if (state === 'succeeded') return 'succeeded';
   return state === 'missed' || state === 'skipped' ? 'unmade' : 'failed';
 }

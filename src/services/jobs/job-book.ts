@@ -3,11 +3,11 @@ import type { JobsHost } from '../core/jobs-part.js';
 import { dnsLabelOf } from '../spec/dns-label.js';
 import { addToHistory } from './history.js';
 import type { Job, JobRecord, JobsView, Run } from './protocol.js';
-import { isOver } from './run.js';
+import { isRunFinished } from './run.js';
 
 const NONE: ReadonlyMap<string, Run> = new Map();
 
-export class JobBook implements JobsView {
+export class JobTable implements JobsView {
   readonly jobs = new Map<string, Job>();
   /** Active runs by job id, in start order. */
   readonly #live = new Map<string, Map<string, Run>>();
@@ -21,12 +21,12 @@ export class JobBook implements JobsView {
     for (const record of records) {
       if (record.kind === 'job') this.#setJob(record.job);
       else if (record.kind === 'runs') this.#setHistory(record.jobId, record.runs);
-      else this.#keep(record.run);
+      else this.#addActive(record.run);
     }
     // Remove active records of runs that are already in the history, left by a partly stored multi-write step.
     for (const run of [...this.live()])
       if (this.#hasEnded(run)) {
-        this.#forget(run);
+        this.#removeActive(run);
         host.remove({ kind: 'run', jobId: run.jobId, id: run.id });
       }
   }
@@ -68,16 +68,16 @@ export class JobBook implements JobsView {
   /** Stores a run. A finished run moves into the history in the same write. */
   putRun(run: Run, host: JobsHost): void {
     const { id, jobId } = run;
-    if (!isOver(run)) {
-      this.#keep(run);
+    if (!isRunFinished(run)) {
+      this.#addActive(run);
       host.put({ kind: 'run', run });
     } else {
       const totals = { jobs: this.jobs.size, runs: this.#endedCount };
       this.#putHistory(jobId, addToHistory(this.#ended.get(jobId) ?? [], run, totals), host);
       if (this.run(id) !== undefined) host.remove({ kind: 'run', jobId, id });
-      this.#forget(run);
+      this.#removeActive(run);
     }
-    tellRun(run, host);
+    publishRunChange(run, host);
   }
 
   /** Updates a finished run with information from a late status update. */
@@ -91,9 +91,9 @@ export class JobBook implements JobsView {
 
   remove(jobId: string, host: JobsHost): void {
     for (const run of [...this.liveOf(jobId).values()]) {
-      this.#forget(run);
+      this.#removeActive(run);
       host.remove({ kind: 'run', jobId, id: run.id });
-      tellRun({ ...run, state: 'stopped' }, host);
+      publishRunChange({ ...run, state: 'stopped' }, host);
     }
     this.#endedCount -= this.#ended.get(jobId)?.length ?? 0;
     if (this.#ended.delete(jobId)) host.remove({ kind: 'runs', id: jobId });
@@ -125,13 +125,13 @@ export class JobBook implements JobsView {
     this.#ended.set(jobId, runs);
   }
 
-  #keep(run: Run): void {
+  #addActive(run: Run): void {
     const runs = this.#live.get(run.jobId) ?? new Map<string, Run>();
     this.#live.set(run.jobId, runs.set(run.id, run));
     this.#jobOfRun.set(run.id, run.jobId);
   }
 
-  #forget({ id, jobId }: Run): void {
+  #removeActive({ id, jobId }: Run): void {
     const runs = this.#live.get(jobId);
     runs?.delete(id);
     if (runs?.size === 0) this.#live.delete(jobId);
@@ -139,7 +139,7 @@ export class JobBook implements JobsView {
   }
 }
 
-function tellRun({ id, jobId, spec, state }: Run, host: JobsHost): void {
+function publishRunChange({ id, jobId, spec, state }: Run, host: JobsHost): void {
   const body = { jobId, runId: id, state };
   const event = { isOurs: true, type: 'run_changed_event', at: host.now.unixMs, body, subjects: [spec.run] };
   host.push({ type: 'afterPersist', kind: 'tell', event });

@@ -2,7 +2,7 @@
 
 import type { FailureCause } from '../../wire/failure-cause.js';
 import type { EndedTask } from '../core/ended-tasks.js';
-import type { Place } from '../core/model.js';
+import type { InstancePlacement } from '../core/model.js';
 import type { SpecErrors } from '../spec/spec-errors.js';
 import type { JobSpec } from './job-spec.js';
 
@@ -52,7 +52,7 @@ export interface Run {
   /** The tasks of earlier attempts, newest first. */
   readonly earlierTasks?: readonly EndedTask[] | undefined;
   /** The task's placement. Stored before the task is launched. */
-  readonly place?: Place | undefined;
+  readonly place?: InstancePlacement | undefined;
   /** A waiting run may be placed between `notBefore` and `startBy`, in Unix ms. */
   readonly notBefore?: number | undefined;
   readonly startBy?: number | undefined;
@@ -118,7 +118,7 @@ export type JobChange =
   /** Enables or disables all schedules of a job. */
   | { readonly type: 'switch-job'; readonly jobId: string; readonly isEnabled: boolean };
 
-export type JobAnswer =
+export type JobChangeResult =
   | { readonly type: 'job'; readonly job: Job }
   | { readonly type: 'run'; readonly run: Run }
   | { readonly type: 'done' }
@@ -130,7 +130,7 @@ export type JobEffect = {
   readonly type: 'afterPersist';
   readonly kind: 'job-answer';
   readonly id: number;
-  readonly answer: JobAnswer;
+  readonly answer: JobChangeResult;
 };
 
 /** Read-only view of jobs and runs, consistent between core steps. */

@@ -1,25 +1,25 @@
 /** Time-based transitions of a run: backoff, start deadline and timeout. Pure; times are Unix ms. */
 import type { Run } from './protocol.js';
-import { end, LONGEST_PAUSE_MS } from './run.js';
+import { finishRun, MAX_RUN_BACKOFF_MS } from './run.js';
 
 /** Returns the run with any expired deadline applied. `why` explains why no offer matched. */
-export function afterTime(run: Run, now: number, why?: string): Run {
+export function applyRunDeadlines(run: Run, now: number, why?: string): Run {
   if (isAheadOfClock(run, now)) return { ...run, startedAt: now };
   const isTooLong = limitOf(run) <= now;
   if (run.state !== 'waiting') return isTooLong && run.ending === undefined ? { ...run, ending: 'timed-out' } : run;
-  if (isTooLong) return end(run, 'timed-out', now);
+  if (isTooLong) return finishRun(run, 'timed-out', now);
   if ((run.startBy ?? Number.POSITIVE_INFINITY) > now) return run;
   const isFirst = run.attempt === 1 && run.startedAt === undefined;
   const message = `no agent had room for it in time${why === undefined ? '' : `: ${why}`}`;
-  return end({ ...run, message }, isFirst ? 'missed' : 'failed', now);
+  return finishRun({ ...run, message }, isFirst ? 'missed' : 'failed', now);
 }
 
 /** Returns when the run's next deadline or backoff expires, or undefined if it has none. */
-export function nextChangeOf(run: Run, now: number): number | undefined {
+export function nextRunDeadline(run: Run, now: number): number | undefined {
   const { ending, startBy, state } = run;
   if (isAheadOfClock(run, now)) return now;
   if (state !== 'waiting') return ending === undefined ? finite(limitOf(run)) : undefined;
-  const pauseMs = pauseLeftMs(run, now);
+  const pauseMs = backoffLeftMs(run, now);
   return finite(
     Math.min(limitOf(run), startBy ?? Number.POSITIVE_INFINITY, pauseMs > 0 ? now + pauseMs : Number.POSITIVE_INFINITY),
   );
@@ -29,9 +29,9 @@ export function nextChangeOf(run: Run, now: number): number | undefined {
  * Returns the remaining backoff. More than the one-minute maximum means that the clock went backwards, and is treated
  * as 0.
  */
-export function pauseLeftMs({ notBefore = 0 }: Run, now: number): number {
+export function backoffLeftMs({ notBefore = 0 }: Run, now: number): number {
   const leftMs = notBefore - now;
-  return leftMs > LONGEST_PAUSE_MS ? 0 : Math.max(0, leftMs);
+  return leftMs > MAX_RUN_BACKOFF_MS ? 0 : Math.max(0, leftMs);
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Presents a run to placement as an app instance, with extra environment variables that identify the run. */
 import { OUTPUT_LABEL } from '../../wire/launch-label.js';
-import type { Place } from '../core/model.js';
-import type { Demand } from '../placement/placement.js';
+import type { InstancePlacement } from '../core/model.js';
+import type { PlacementDemand } from '../placement/placement.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import type { JobSpec } from './job-spec.js';
 import type { Run } from './protocol.js';
@@ -10,7 +10,7 @@ import type { Run } from './protocol.js';
 const specs = new WeakMap<JobSpec, AppSpec>();
 
 /** Returns a run's placement demand. `placed` holds the placements of the job's other runs. */
-export function demandOf(run: Run, version: string, placed: readonly Place[]): Demand {
+export function demandOf(run: Run, version: string, placed: readonly InstancePlacement[]): PlacementDemand {
   const { attempt, dueAt, id, jobId, notBefore, taskId } = run;
   const spec = appSpecOf(run.spec);
   // Metronome launches each run as a Marathon app below the job's path.

@@ -4,7 +4,7 @@ import type { Random } from '../../base/random.js';
 const LETTERS = 'abcdefghijklmnopqrstuvwxyz0123456789';
 const WORD_LENGTH = 6;
 
-export function runIdAt(jobId: string, at: number): string {
+export function scheduledRunId(jobId: string, at: number): string {
   return `${jobId}.${new Date(at).toISOString().slice(0, 19).replaceAll(/[-:]/g, '')}Z`;
 }
 
@@ -13,7 +13,7 @@ export function jobIdOf(runId: string): string {
   return runId.slice(0, Math.max(0, runId.lastIndexOf('.')));
 }
 
-export function runIdByHand(jobId: string, at: number, random: Random): string {
+export function manualRunId(jobId: string, at: number, random: Random): string {
   const word = Array.from({ length: WORD_LENGTH }, () => LETTERS[Math.floor(random.next() * LETTERS.length)]);
-  return `${runIdAt(jobId, at)}-${word.join('')}`;
+  return `${scheduledRunId(jobId, at)}-${word.join('')}`;
 }

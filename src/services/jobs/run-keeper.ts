@@ -6,24 +6,24 @@ import { type TimerHandle, Timers } from '../../base/timers.js';
 import type { JobsHost } from '../core/jobs-part.js';
 import { launchTimeoutMessage } from '../core/launch-timeout.js';
 import type { TaskToReconcile } from '../core/protocol.js';
-import type { Reject } from '../core/view.js';
-import type { Demand } from '../placement/placement.js';
-import type { JobBook } from './job-book.js';
+import type { OfferRejectionCount } from '../core/view.js';
+import type { PlacementDemand } from '../placement/placement.js';
+import type { JobTable } from './job-book.js';
 import type { Run } from './protocol.js';
-import { end, fail, isOver } from './run.js';
-import { afterTime, nextChangeOf, pauseLeftMs } from './run-clock.js';
+import { finishRun, failAttempt, isRunFinished } from './run.js';
+import { applyRunDeadlines, nextRunDeadline, backoffLeftMs } from './run-clock.js';
 import { demandOf } from './run-demand.js';
-import { whyWaiting } from './why-waiting.js';
+import { describeOfferRejections } from './why-waiting.js';
 
 /** Maximum number of runs per placement pass. More could not launch anyway. */
-const MOST_DEMANDS = 1_000;
+const MAX_DEMANDS = 1_000;
 /** How long a task may be unreachable before its attempt fails. */
 const UNREACHABLE_MS = 10 * 60_000;
 /** After a reconnection the master has this long to report that the agent is back. */
 const RECONCILIATION_MS = 60_000;
 
-export class RunKeeper {
-  readonly #book: JobBook;
+export class RunTracker {
+  readonly #table: JobTable;
   readonly #alarms = new Timers<string>();
   readonly #handles = new Map<string, TimerHandle>();
   /** Ids of runs that may be placed now, in the order in which they became eligible. */
@@ -31,40 +31,40 @@ export class RunKeeper {
   /** When each run became unreachable, in monotonic ms. */
   readonly #unreachable = new Map<string, number>();
   /** Runs between ACCEPT and RUNNING, with the monotonic time of their last status update. */
-  readonly #coming = new Map<string, number>();
+  readonly #launching = new Map<string, number>();
   /** Runs whose task is being killed because its launch timed out, with the message to record. */
   readonly #stalled = new Map<string, string>();
   /** Why the last placement pass rejected offers, by waiting run. */
-  readonly #why = new Map<string, readonly Reject[]>();
+  readonly #rejections = new Map<string, readonly OfferRejectionCount[]>();
   /** True if the set of runs that need offers has changed. */
   hasNewDemand = false;
 
-  constructor(book: JobBook) {
-    this.#book = book;
+  constructor(book: JobTable) {
+    this.#table = book;
   }
 
   get underWay(): number {
-    return this.#coming.size;
+    return this.#launching.size;
   }
 
   put(run: Run, host: JobsHost): void {
-    this.#book.putRun(run, host);
+    this.#table.putRun(run, host);
     this.follow(run, host);
   }
 
   /** Updates the timers and queues for a run that is already stored. */
   follow(run: Run, host: JobsHost): void {
     const { id, jobId } = run;
-    if (run.state !== 'starting') this.#coming.delete(id);
-    else if (!this.#coming.has(id)) this.#coming.set(id, host.now.monotonicMs);
-    if (run.state === 'waiting' || isOver(run)) for (const runs of [this.#unreachable, this.#stalled]) runs.delete(id);
+    if (run.state !== 'starting') this.#launching.delete(id);
+    else if (!this.#launching.has(id)) this.#launching.set(id, host.now.monotonicMs);
+    if (run.state === 'waiting' || isRunFinished(run)) for (const runs of [this.#unreachable, this.#stalled]) runs.delete(id);
     this.#arm(run, host);
-    this.#offer(run, host);
-    if (isOver(run)) for (const other of this.#book.liveOf(jobId).values()) this.#offer(other, host);
+    this.#updateQueue(run, host);
+    if (isRunFinished(run)) for (const other of this.#table.liveOf(jobId).values()) this.#updateQueue(other, host);
   }
 
   stop(run: Run, host: JobsHost): void {
-    if (run.state === 'waiting') this.put(end(run, 'stopped', host.now.unixMs), host);
+    if (run.state === 'waiting') this.put(finishRun(run, 'stopped', host.now.unixMs), host);
     else if (run.ending === undefined) {
       this.put({ ...run, ending: 'stopped', stoppedAt: host.now.unixMs }, host);
       this.#kill(run, host);
@@ -77,7 +77,7 @@ export class RunKeeper {
   drop(run: Run, host: JobsHost): void {
     if (run.state !== 'waiting') this.#kill(run, host);
     this.#alarms.cancel(this.#handles.get(run.id));
-    for (const runs of [this.#handles, this.#ready, this.#unreachable, this.#coming, this.#stalled, this.#why])
+    for (const runs of [this.#handles, this.#ready, this.#unreachable, this.#launching, this.#stalled, this.#rejections])
       runs.delete(run.id);
     this.hasNewDemand = true;
   }
@@ -94,27 +94,27 @@ export class RunKeeper {
 
   /** Called for each status update of a live task. */
   reach(run: Run, isReachable: boolean, host: JobsHost): void {
-    if (this.#coming.has(run.id)) this.#coming.set(run.id, host.now.monotonicMs);
+    if (this.#launching.has(run.id)) this.#launching.set(run.id, host.now.monotonicMs);
     if (isReachable) this.#unreachable.delete(run.id);
     else if (!this.#unreachable.has(run.id)) this.#unreachable.set(run.id, host.now.monotonicMs);
     this.#arm(run, host);
   }
 
-  rejected(runId: string, rejects: readonly Reject[]): void {
-    if (this.#ready.has(runId)) this.#why.set(runId, rejects);
+  rejected(runId: string, rejects: readonly OfferRejectionCount[]): void {
+    if (this.#ready.has(runId)) this.#rejections.set(runId, rejects);
   }
 
   isWaiting(taskId: string, runId: string): boolean {
-    return this.#ready.has(runId) && this.#book.run(runId)?.taskId === taskId;
+    return this.#ready.has(runId) && this.#table.run(runId)?.taskId === taskId;
   }
 
-  demands(): readonly Demand[] {
-    const demands: Demand[] = [];
+  demands(): readonly PlacementDemand[] {
+    const demands: PlacementDemand[] = [];
     for (const id of this.#ready) {
-      const run = this.#book.run(id);
+      const run = this.#table.run(id);
       if (run === undefined) continue;
-      const others = run.spec.run.constraints.length === 0 ? [] : [...this.#book.liveOf(run.jobId).values()];
-      const version = this.#book.jobs.get(run.jobId)?.version ?? '';
+      const others = run.spec.run.constraints.length === 0 ? [] : [...this.#table.liveOf(run.jobId).values()];
+      const version = this.#table.jobs.get(run.jobId)?.version ?? '';
       demands.push(
         demandOf(
           run,
@@ -122,13 +122,13 @@ export class RunKeeper {
           others.flatMap(({ place }) => place ?? []),
         ),
       );
-      if (demands.length === MOST_DEMANDS) break;
+      if (demands.length === MAX_DEMANDS) break;
     }
     return demands;
   }
 
   *tasks(): Iterable<TaskToReconcile & { readonly runId: string }> {
-    for (const { id, place, taskId } of this.#book.live())
+    for (const { id, place, taskId } of this.#table.live())
       if (place !== undefined) yield { runId: id, taskId, agentId: place.agentId };
   }
 
@@ -138,8 +138,8 @@ export class RunKeeper {
       const id = this.#alarms.pop(host.now.monotonicMs);
       if (id === undefined) return;
       this.#handles.delete(id);
-      const run = this.#book.run(id);
-      if (run !== undefined) this.#look(run, host);
+      const run = this.#table.run(id);
+      if (run !== undefined) this.#checkDeadlines(run, host);
     }
   }
 
@@ -147,21 +147,21 @@ export class RunKeeper {
     return this.#alarms.nextDeadlineMs();
   }
 
-  #look(run: Run, host: JobsHost): void {
+  #checkDeadlines(run: Run, host: JobsHost): void {
     const now = host.now.unixMs;
     if (this.#unreachableLeftMs(run, host) < 1) {
       const lost = { ...run, message: 'its agent is out of reach' };
       // If the agent returns, the task is unknown and is killed then.
       host.killed(run.taskId);
       const state = 'TASK_UNREACHABLE';
-      this.put(run.ending === undefined ? fail(lost, now, { state }) : end(lost, run.ending, now), host);
+      this.put(run.ending === undefined ? failAttempt(lost, now, { state }) : finishRun(lost, run.ending, now), host);
       return;
     }
     if (this.#launchLeftMs(run, host) < 1) {
       this.#stalled.set(run.id, launchTimeoutMessage(host.launchTimeoutMs, run.message));
       this.#kill(run, host);
     }
-    const later = afterTime(run, now, whyWaiting(this.#why.get(run.id) ?? []));
+    const later = applyRunDeadlines(run, now, describeOfferRejections(this.#rejections.get(run.id) ?? []));
     if (later === run) this.follow(run, host);
     else this.put(later, host);
     if (later.ending !== undefined && run.ending === undefined) this.#kill(run, host);
@@ -171,8 +171,8 @@ export class RunKeeper {
     const { monotonicMs, unixMs } = host.now;
     this.#alarms.cancel(this.#handles.get(run.id));
     this.#handles.delete(run.id);
-    if (isOver(run)) return;
-    const changesInMs = (nextChangeOf(run, unixMs) ?? Number.POSITIVE_INFINITY) - unixMs;
+    if (isRunFinished(run)) return;
+    const changesInMs = (nextRunDeadline(run, unixMs) ?? Number.POSITIVE_INFINITY) - unixMs;
     const waitMs = Math.min(changesInMs, this.#unreachableLeftMs(run, host), this.#launchLeftMs(run, host));
     if (waitMs < Number.POSITIVE_INFINITY)
       this.#handles.set(run.id, this.#alarms.arm(monotonicMs + Math.max(0, waitMs), run.id));
@@ -187,21 +187,21 @@ export class RunKeeper {
   /** Time until the launch times out. It counts from the last status update, or from the connection to the master if that is more recent. */
   #launchLeftMs({ ending, id, isSeen }: Run, { connectedForMs, launchTimeoutMs, now }: JobsHost): number {
     // Reconciliation settles a task that its agent has not confirmed, without using up an attempt.
-    const updatedAt = isSeen === true ? this.#coming.get(id) : undefined;
+    const updatedAt = isSeen === true ? this.#launching.get(id) : undefined;
     if (updatedAt === undefined || ending !== undefined || this.#stalled.has(id) || this.#unreachable.has(id))
       return Number.POSITIVE_INFINITY;
     return launchTimeoutMs - Math.min(now.monotonicMs - updatedAt, connectedForMs);
   }
 
   /** Adds the run to the placement queue or removes it, depending on whether it may launch now. */
-  #offer(run: Run, host: JobsHost): void {
+  #updateQueue(run: Run, host: JobsHost): void {
     const { id, isReplacing, jobId, state } = run;
-    const isAlone = isReplacing !== true || this.#book.liveOf(jobId).size === 1;
-    const isReady = state === 'waiting' && pauseLeftMs(run, host.now.unixMs) === 0 && isAlone;
+    const isAlone = isReplacing !== true || this.#table.liveOf(jobId).size === 1;
+    const isReady = state === 'waiting' && backoffLeftMs(run, host.now.unixMs) === 0 && isAlone;
     if (isReady === this.#ready.has(id)) return;
     if (isReady) this.#ready.add(id);
     else this.#ready.delete(id);
-    this.#why.delete(id);
+    this.#rejections.delete(id);
     this.hasNewDemand = true;
   }
 

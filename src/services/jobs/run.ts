@@ -10,15 +10,15 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import { noticesIn } from '../../wire/task-notices.js';
 import { isDroppedAtLaunch } from '../../wire/task-state.js';
 import { withEndedTasks } from '../core/ended-tasks.js';
-import type { Place } from '../core/model.js';
-import { meaningOf } from '../core/statuses.js';
+import type { InstancePlacement } from '../core/model.js';
+import { classifyTaskStatus } from '../core/statuses.js';
 import { type JobSpec, UNLIMITED_RETRIES } from './job-spec.js';
 import type { Run, RunState } from './protocol.js';
 
 /** Maximum delay before a run's next task. */
-export const LONGEST_PAUSE_MS = 60_000;
+export const MAX_RUN_BACKOFF_MS = 60_000;
 /** Delay before a retry if the job limits only the number of retries. */
-const RETRY_MS = LONGEST_PAUSE_MS;
+const RETRY_MS = MAX_RUN_BACKOFF_MS;
 /** The exponential backoff after any other failure, and after an ACCEPT that launched no task, starts here. */
 const FIRST_PAUSE_MS = 1_000;
 const SIGNAL_BASE = 128;
@@ -38,11 +38,11 @@ export function newRun({ spec, ...run }: NewRun): Run {
 }
 
 /** Returns the history entry for a due time that was missed or skipped. */
-export function unmadeRun(run: NewRun, state: 'missed' | 'skipped', at: number, message: string): Run {
+export function unstartedRun(run: NewRun, state: 'missed' | 'skipped', at: number, message: string): Run {
   return { ...newRun(run), state, endedAt: at, message };
 }
 
-export function isOver({ state }: Run): boolean {
+export function isRunFinished({ state }: Run): boolean {
   return state !== 'waiting' && state !== 'starting' && state !== 'running';
 }
 
@@ -54,7 +54,7 @@ export function runIdOf(taskId: string): string | undefined {
   return /^(.+\.\d{8}T\d{6}Z(?:-[a-z0-9]+)?)\.\d+$/.exec(taskId)?.[1];
 }
 
-export function placeRun(run: Run, place: Place): Run {
+export function placeRun(run: Run, place: InstancePlacement): Run {
   return {
     ...run,
     state: 'starting',
@@ -67,8 +67,8 @@ export function placeRun(run: Run, place: Place): Run {
 }
 
 /** Applies a status update of the run's current task. */
-export function hearOf(run: Run, status: mesos.TaskStatus, at: number): Run {
-  switch (meaningOf(status)) {
+export function applyRunStatus(run: Run, status: mesos.TaskStatus, at: number): Run {
+  switch (classifyTaskStatus(status)) {
     case 'unreachable':
       return run;
     case 'coming':
@@ -90,16 +90,16 @@ function withoutDownload(run: Run): Run {
 
 function endOfTask(run: Run, status: mesos.TaskStatus, at: number): Run {
   const { killedAfterGraceSeconds } = noticesIn(status.labels);
-  const said = {
+  const outcome = {
     exitStatus: exitStatusOf(status),
     message: status.message,
     cause: failureCauseOf(status),
     killedAfterGraceSeconds,
   };
-  if (status.state === 'TASK_FINISHED') return end({ ...run, ...said, exitStatus: 0 }, 'succeeded', at);
-  if (run.ending !== undefined) return end({ ...run, ...said }, run.ending, at);
-  if (hasNeverRun(run, status)) return again(run, at + pauseAfter(run), at);
-  return fail({ ...run, ...said }, at, status);
+  if (status.state === 'TASK_FINISHED') return finishRun({ ...run, ...outcome, exitStatus: 0 }, 'succeeded', at);
+  if (run.ending !== undefined) return finishRun({ ...run, ...outcome }, run.ending, at);
+  if (hasNeverRun(run, status)) return requeue(run, at + pauseAfter(run), at);
+  return failAttempt({ ...run, ...outcome }, at, status);
 }
 
 /**
@@ -114,23 +114,23 @@ function hasNeverRun({ isSeen }: Run, { reason, state }: mesos.TaskStatus): bool
 }
 
 /** Ends the current attempt, and the run if it has no retries or no time for them left. `run.message` gives the cause. */
-export function fail(run: Run, at: number, { reason, state }: Pick<mesos.TaskStatus, 'reason' | 'state'>): Run {
+export function failAttempt(run: Run, at: number, { reason, state }: Pick<mesos.TaskStatus, 'reason' | 'state'>): Run {
   const { retries, retryDeadlineSeconds } = run.spec.run;
   const deadline = run.dueAt + (retryDeadlineSeconds ?? Number.POSITIVE_INFINITY) * 1000;
-  if (run.attempt > retries || at >= deadline) return end(run, 'failed', at);
+  if (run.attempt > retries || at >= deadline) return finishRun(run, 'failed', at);
   const isCounted = retries < UNLIMITED_RETRIES && retryDeadlineSeconds === undefined;
   const retryAt = Math.min(deadline, at + (isCounted ? RETRY_MS : pauseAfter(run)));
   const { earlierTasks: known = [], message, place, taskId } = run;
   const ended = place === undefined ? [] : [{ taskId, agentId: place.agentId, state, reason, message, at }];
-  return again({ ...run, attempt: run.attempt + 1, earlierTasks: withEndedTasks(known, ended) }, retryAt, at);
+  return requeue({ ...run, attempt: run.attempt + 1, earlierTasks: withEndedTasks(known, ended) }, retryAt, at);
 }
 
 /** Requeues a run whose ACCEPT was rejected, without using up an attempt. */
-export function refuse(run: Run, at: number): Run {
-  return run.ending === undefined ? again(run, at + pauseAfter(run), at) : end(run, run.ending, at);
+export function requeueRejectedRun(run: Run, at: number): Run {
+  return run.ending === undefined ? requeue(run, at + pauseAfter(run), at) : finishRun(run, run.ending, at);
 }
 
-function again(run: Run, notBefore: number, at: number): Run {
+function requeue(run: Run, notBefore: number, at: number): Run {
   const startBy = Math.max(notBefore, at) + run.spec.run.maxLaunchDelaySeconds * 1000;
   const taskId = `${run.id}.${countTasks(run) + 1}`;
   return {
@@ -145,13 +145,13 @@ function again(run: Run, notBefore: number, at: number): Run {
   };
 }
 
-export function end(run: Run, state: RunState, at: number): Run {
+export function finishRun(run: Run, state: RunState, at: number): Run {
   const { ending: _, isReplacing: __, notBefore: ___, startBy: ____, isDownloading: _____, ...kept } = run;
   return { ...kept, state, endedAt: at };
 }
 
 /** Adds the exit status from a late status update to a finished run. */
-export function complete(run: Run, status: mesos.TaskStatus): Run {
+export function withLateExitStatus(run: Run, status: mesos.TaskStatus): Run {
   const exitStatus = exitStatusOf(status);
   return exitStatus === undefined || run.exitStatus !== undefined
     ? run
@@ -169,5 +169,5 @@ function countTasks({ taskId }: Run): number {
 }
 
 function pauseAfter(run: Run): number {
-  return Math.min(LONGEST_PAUSE_MS, FIRST_PAUSE_MS * 2 ** Math.min(10, countTasks(run) - 1));
+  return Math.min(MAX_RUN_BACKOFF_MS, FIRST_PAUSE_MS * 2 ** Math.min(10, countTasks(run) - 1));
 }

@@ -1,7 +1,7 @@
 /** Formats the reason why no offer matched a run or instance. */
-import type { Reject, RejectReason } from '../core/view.js';
+import type { OfferRejectionCount, OfferRejectionReason } from '../core/view.js';
 
-const WORDS: Readonly<Record<RejectReason, string>> = {
+const REASON_TEXTS: Readonly<Record<OfferRejectionReason, string>> = {
   UnfulfilledRole: 'were for another role',
   UnfulfilledConstraint: 'were of agents that its constraints forbid',
   NoCorrespondingReservationFound: 'had no reservation for it',
@@ -15,12 +15,12 @@ const WORDS: Readonly<Record<RejectReason, string>> = {
 };
 
 /** Describes the most frequent rejection reason, such as "3 of 4 offers had too few cpus". */
-export function whyWaiting(rejects: readonly Reject[]): string | undefined {
+export function describeOfferRejections(rejects: readonly OfferRejectionCount[]): string | undefined {
   const [first] = rejects;
-  const worst = rejects.reduce<Reject | undefined>(
+  const worst = rejects.reduce<OfferRejectionCount | undefined>(
     (most, reject) => (reject.declined > (most?.declined ?? 0) ? reject : most),
     undefined,
   );
   if (first === undefined || worst === undefined) return undefined;
-  return `${worst.declined} of ${first.processed} offers ${WORDS[worst.reason]}`;
+  return `${worst.declined} of ${first.processed} offers ${REASON_TEXTS[worst.reason]}`;
 }

@@ -1,9 +1,9 @@
 /** Tracks one app's waiting instances during a placement pass. */
-import { type CountedConstraints, fieldsOf, type Values } from './counted-constraints.js';
-import type { Demand, WaitingTask } from './placement.js';
+import { type CountedConstraints, constraintFieldsOf, type ConstraintValues } from './counted-constraints.js';
+import type { PlacementDemand, WaitingTask } from './placement.js';
 
-export class Contender {
-  readonly demand: Demand;
+export class PendingApp {
+  readonly demand: PlacementDemand;
   /** The agent fields that the app's constraints use. */
   readonly fields: readonly string[];
   readonly #waiting: readonly WaitingTask[];
@@ -14,10 +14,10 @@ export class Contender {
   #isReplacement = false;
 
   /** `counted` is undefined if no constraint depends on other instances. */
-  constructor(demand: Demand, counted: CountedConstraints | undefined) {
+  constructor(demand: PlacementDemand, counted: CountedConstraints | undefined) {
     const { placed, spec, waiting } = demand;
     this.demand = demand;
-    this.fields = fieldsOf(spec.constraints);
+    this.fields = constraintFieldsOf(spec.constraints);
     this.#waiting = waiting.some(({ isReplacement }) => isReplacement)
       ? [...waiting.filter((one) => one.isReplacement), ...waiting.filter((one) => !one.isReplacement)]
       : waiting;
@@ -43,16 +43,16 @@ export class Contender {
     return this.#counted !== undefined;
   }
 
-  accepts(values: Values): boolean {
+  accepts(values: ConstraintValues): boolean {
     return this.#counted?.accept(values) ?? true;
   }
 
   /** Like `accepts`, but ignores whether spreading prefers another agent. */
-  allows(values: Values): boolean {
+  allows(values: ConstraintValues): boolean {
     return this.#counted?.allow(values) ?? true;
   }
 
-  place(values: Values): void {
+  place(values: ConstraintValues): void {
     this.#counted?.add(values);
     this.#next++;
     this.#placed++;
@@ -69,7 +69,7 @@ export class Contender {
    * Placement priority: replacements of lost instances, then fewest placed instances, then longest wait. Both apps must
    * have a waiting task.
    */
-  isBefore(other: Contender): boolean {
+  isBefore(other: PendingApp): boolean {
     if (this.#isReplacement !== other.#isReplacement) return this.#isReplacement;
     if (this.#placed !== other.#placed) return this.#placed < other.#placed;
     if (this.#since !== other.#since) return this.#since < other.#since;

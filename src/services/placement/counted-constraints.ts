@@ -4,48 +4,48 @@
  * recount.
  */
 import type { Constraint } from '../spec/app-spec.js';
-import { isFixed } from './fixed-constraints.js';
+import { isAgentOnlyConstraint } from './fixed-constraints.js';
 import { isSpread, Spread } from './spread.js';
 
 /** An agent's value for each constraint field, as stored in `Place`. */
-export type Values = Readonly<Record<string, string>>;
+export type ConstraintValues = Readonly<Record<string, string>>;
 
-export interface Crowd {
+export interface AppPlacements {
   /** The instances that stay where they are. */
-  readonly placed: readonly { readonly values: Values }[];
+  readonly placed: readonly { readonly values: ConstraintValues }[];
   /** The instances that still run but are about to stop. GROUP_BY ignores them, because their replacements belong in the same group. */
-  readonly departing?: readonly { readonly values: Values }[] | undefined;
+  readonly departing?: readonly { readonly values: ConstraintValues }[] | undefined;
   /** The number of instances once all that wait are placed. */
   readonly total: number;
   /** Returns the values of the agents over which GROUP_BY without a number spreads. */
-  candidates(): readonly Values[];
+  candidates(): readonly ConstraintValues[];
 }
 
 export class CountedConstraints {
   readonly #counters: readonly Counter[];
   readonly #spread: Spread | undefined;
 
-  constructor(constraints: readonly Constraint[], crowd: Crowd) {
+  constructor(constraints: readonly Constraint[], placements: AppPlacements) {
     this.#counters = constraints
-      .filter((constraint) => !isFixed(constraint))
-      .map((constraint) => new Counter(constraint, crowd));
+      .filter((constraint) => !isAgentOnlyConstraint(constraint))
+      .map((constraint) => new Counter(constraint, placements));
     const fields = constraints.filter(isSpread).map(([field]) => field);
     if (fields.length === 0) return;
-    const isAllowed = (values: Values) => this.allow(values);
-    this.#spread = new Spread(fields, { placed: crowd.placed, candidates: crowd.candidates(), isAllowed });
+    const isAllowed = (values: ConstraintValues) => this.allow(values);
+    this.#spread = new Spread(fields, { placed: placements.placed, candidates: placements.candidates(), isAllowed });
   }
 
   /** Whether the next instance may go to an agent with these values now. */
-  accept(values: Values): boolean {
+  accept(values: ConstraintValues): boolean {
     return this.allow(values) && (this.#spread?.accepts(values) ?? true);
   }
 
   /** Like `accept`, but ignores whether spreading prefers another agent. An agent that lacks a counted field is never allowed. */
-  allow(values: Values): boolean {
+  allow(values: ConstraintValues): boolean {
     return this.#counters.every((counter) => counter.accepts(values[counter.field]));
   }
 
-  add(values: Values): void {
+  add(values: ConstraintValues): void {
     // An instance that breaks a constraint, such as a second value for CLUSTER, can make other agents allowed again.
     if (this.#spread !== undefined && !this.allow(values)) this.#spread.invalidate();
     for (const counter of this.#counters) counter.add(values[counter.field]);
@@ -53,12 +53,12 @@ export class CountedConstraints {
   }
 }
 
-export function fieldsOf(constraints: readonly Constraint[]): readonly string[] {
+export function constraintFieldsOf(constraints: readonly Constraint[]): readonly string[] {
   return [...new Set(constraints.map(([field]) => field))];
 }
 
-export function hasCounted(constraints: readonly Constraint[]): boolean {
-  return constraints.some((constraint) => !isFixed(constraint));
+export function hasCountedConstraints(constraints: readonly Constraint[]): boolean {
+  return constraints.some((constraint) => !isAgentOnlyConstraint(constraint));
 }
 
 class Counter {
@@ -69,7 +69,7 @@ class Counter {
   #aboveShare = 0;
   readonly #share: number;
 
-  constructor([field, operator, value = '']: Constraint, { departing = [], placed, total }: Crowd) {
+  constructor([field, operator, value = '']: Constraint, { departing = [], placed, total }: AppPlacements) {
     this.field = field;
     const groups = operator === 'GROUP_BY' ? wholeNumber(value) : 0;
     this.#share = groups > 0 ? Math.floor(total / groups) : Number.POSITIVE_INFINITY;

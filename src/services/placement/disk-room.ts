@@ -3,15 +3,15 @@
  * always taken whole.
  */
 import { present } from '../../base/assert.js';
-import { isReservedResource, milliOf, type OfferRoom } from '../../client/offer-room.js';
+import { isReservedResource, scalarToMilli, type RemainingOffer } from '../../client/offer-room.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { PersistentVolume } from '../spec/app-spec.js';
-import { isMetBy } from './fixed-constraints.js';
+import { valueMeetsConstraint } from './fixed-constraints.js';
 
 const MILLI = 1000;
 const UNRESERVED = { reserved: false, unreserved: true };
 
-/** A PATH or MOUNT disk. The root disk is tracked by `OfferRoom`. */
+/** A PATH or MOUNT disk. The root disk is tracked by `RemainingOffer`. */
 interface Disk {
   readonly resource: mesos.Resource;
   readonly source: mesos.Resource_DiskInfo_Source;
@@ -23,18 +23,18 @@ interface Part {
   readonly milli: number;
 }
 
-export class DiskRoom {
-  readonly #room: OfferRoom;
+export class OfferDisks {
+  readonly #remaining: RemainingOffer;
   /** Sorted smallest first, so that large disks remain for large volumes. */
   readonly #disks: readonly Disk[];
 
-  constructor(offered: readonly mesos.Resource[], room: OfferRoom) {
-    this.#room = room;
+  constructor(offered: readonly mesos.Resource[], remaining: RemainingOffer) {
+    this.#remaining = remaining;
     this.#disks = offered
       .flatMap((resource) => {
         const source = resource.disk?.source;
         const isFree = source !== undefined && !isReservedResource(resource) && resource.revocable === undefined;
-        return isFree ? [{ resource, source, milli: milliOf(resource) }] : [];
+        return isFree ? [{ resource, source, milli: scalarToMilli(resource) }] : [];
       })
       .sort((a, b) => a.milli - b.milli);
   }
@@ -42,7 +42,7 @@ export class DiskRoom {
   /** Whether all volumes fit. `sandbox` is the task's other root disk requirement, in thousandths of a MB. */
   holds(volumes: readonly PersistentVolume[], sandbox: number): boolean {
     const ofRoot = volumes.reduce((sum, { size, type }) => sum + (type === 'root' ? size * MILLI : 0), sandbox);
-    return ofRoot <= this.#room.free(UNRESERVED).disk && this.#choose(volumes) !== undefined;
+    return ofRoot <= this.#remaining.free(UNRESERVED).disk && this.#choose(volumes) !== undefined;
   }
 
   /** Allocates a disk resource for each volume, in order. The caller must have checked that they fit. */
@@ -51,7 +51,7 @@ export class DiskRoom {
     return volumes.map(({ size }, i) => {
       const part = parts.get(i);
       if (part === undefined)
-        return present(this.#room.takeScalars({ disk: size * MILLI }, UNRESERVED)?.[0], 'the root disk holds it');
+        return present(this.#remaining.takeScalars({ disk: size * MILLI }, UNRESERVED)?.[0], 'the root disk holds it');
       part.disk.milli -= part.milli;
       return { ...part.disk.resource, scalar: { value: part.milli / MILLI } };
     });
@@ -64,10 +64,10 @@ export class DiskRoom {
   #choose(volumes: readonly PersistentVolume[]): ReadonlyMap<number, Part> | undefined {
     const left = new Map(this.#disks.map((disk) => [disk, disk.milli]));
     const parts = new Map<number, Part>();
-    const turns = [...volumes.entries()]
+    const ordered = [...volumes.entries()]
       .filter(([, { type }]) => type !== 'root')
       .sort(([, a], [, b]) => b.constraints.length - a.constraints.length || b.size - a.size);
-    for (const [i, volume] of turns) {
+    for (const [i, volume] of ordered) {
       const found = [...left].find(([{ source }, milli]) => suits(volume, source, milli));
       if (found === undefined) return undefined;
       const [disk, free] = found;
@@ -83,5 +83,5 @@ function suits(volume: PersistentVolume, source: mesos.Resource_DiskInfo_Source,
   const { constraints, maxSize = Number.POSITIVE_INFINITY, profileName, size, type } = volume;
   if (source.type !== type.toUpperCase() || source.profile !== profileName) return false;
   if (milli < size * MILLI || milli > maxSize * MILLI) return false;
-  return constraints.every((constraint) => isMetBy(constraint, (source.mount ?? source.path)?.root));
+  return constraints.every((constraint) => valueMeetsConstraint(constraint, (source.mount ?? source.path)?.root));
 }

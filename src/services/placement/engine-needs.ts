@@ -10,7 +10,7 @@ export interface ContainerSupport {
 }
 
 /** Returns the keys of the definition that only a Docker Engine can honour. */
-export function onlyOfEngine(workload: ImageWorkload): readonly string[] {
+export function dockerEngineOnlyFields(workload: ImageWorkload): readonly string[] {
   const { container } = workload;
   if (container?.type !== 'DOCKER' || container.docker === undefined) return [];
   const { parameters, privileged } = container.docker;
@@ -19,15 +19,15 @@ export function onlyOfEngine(workload: ImageWorkload): readonly string[] {
 }
 
 /** Undefined if the workload needs no Docker Engine. */
-export function engineText(workload: ImageWorkload): string | undefined {
-  const fields = onlyOfEngine(workload);
+export function describeDockerEngineRequirement(workload: ImageWorkload): string | undefined {
+  const fields = dockerEngineOnlyFields(workload);
   if (fields.length === 0) return undefined;
   const need = fields.length === 1 ? 'needs' : 'need';
   return `${fields.join(' and ')} ${need} an agent with a Docker engine and --containerizers mesos,docker`;
 }
 
 /** A Docker Engine runs containers with the real user ids of the host, so it cannot confine one to a host user. */
-export function mayUseEngine(workload: ImageWorkload): boolean {
+export function mayUseDockerEngine(workload: ImageWorkload): boolean {
   return workload.container?.type === 'DOCKER' && (!hasDockerSemantics(workload) || workload.hostUser === ROOT_USER);
 }
 

@@ -6,40 +6,40 @@ import { formatScalar } from '../../offers/resources/value-text.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 
 /** The properties of an agent that constraints can refer to. */
-export interface Spot {
+export interface AgentProperties {
   readonly host: string;
   readonly region?: string | undefined;
   readonly zone?: string | undefined;
   readonly attributes: readonly mesos.Attribute[];
 }
 
-export function spotOf({ attributes = [], domain, hostname }: mesos.Offer): Spot {
+export function agentPropertiesOf({ attributes = [], domain, hostname }: mesos.Offer): AgentProperties {
   const place = domain?.fault_domain;
   return { host: hostname, region: place?.region.name, zone: place?.zone.name, attributes };
 }
 
 /** Returns the agent's value for `field`, or undefined if it has none. */
-export function fieldValue(spot: Spot, field: string): string | undefined {
+export function fieldValue(agent: AgentProperties, field: string): string | undefined {
   switch (field) {
     case 'hostname':
     case '@hostname':
-      return spot.host;
+      return agent.host;
     case '@region':
-      return spot.region;
+      return agent.region;
     case '@zone':
-      return spot.zone;
+      return agent.zone;
     default: {
-      const attribute = spot.attributes.find(({ name }) => name === field);
+      const attribute = agent.attributes.find(({ name }) => name === field);
       return attribute === undefined ? undefined : attributeText(attribute);
     }
   }
 }
 
 /** Returns the agent's values for `fields`, omitting those that it does not have. */
-export function valuesAt(spot: Spot, fields: readonly string[]): Readonly<Record<string, string>> {
+export function constraintValuesOf(agent: AgentProperties, fields: readonly string[]): Readonly<Record<string, string>> {
   const values: Record<string, string> = {};
   for (const field of fields) {
-    const value = fieldValue(spot, field);
+    const value = fieldValue(agent, field);
     if (value !== undefined) values[field] = value;
   }
   return values;

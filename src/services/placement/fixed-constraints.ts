@@ -5,52 +5,52 @@
 import { formatScalar } from '../../offers/resources/value-text.js';
 import type { Constraint } from '../spec/app-spec.js';
 import { compilePattern } from '../spec/constraint-pattern.js';
-import { fieldValue, type Spot } from './field-value.js';
+import { fieldValue, type AgentProperties } from './field-value.js';
 
-type Judge = (value: string) => boolean;
+type Predicate = (value: string) => boolean;
 
-const MAX_KEPT = 20_000;
+const MAX_CACHED = 20_000;
 const NUMBER = /^[+]?\d+(\.\d*)?$/;
-const judges = new WeakMap<Constraint, Judge>();
+const predicates = new WeakMap<Constraint, Predicate>();
 
-export function isFixed([, operator, value = '']: Constraint): boolean {
+export function isAgentOnlyConstraint([, operator, value = '']: Constraint): boolean {
   return operator === 'LIKE' || operator === 'UNLIKE' || operator === 'IS' || (operator === 'CLUSTER' && value !== '');
 }
 
-export function isMet(constraint: Constraint, spot: Spot): boolean {
-  return isMetBy(constraint, fieldValue(spot, constraint[0]));
+export function agentMeetsConstraint(constraint: Constraint, spot: AgentProperties): boolean {
+  return valueMeetsConstraint(constraint, fieldValue(spot, constraint[0]));
 }
 
 /** Whether `value` satisfies the constraint. A missing value satisfies only UNLIKE. */
-export function isMetBy(constraint: Constraint, value: string | undefined): boolean {
+export function valueMeetsConstraint(constraint: Constraint, value: string | undefined): boolean {
   if (value === undefined) return constraint[1] === 'UNLIKE';
-  let judge = judges.get(constraint);
-  if (judge === undefined) {
-    judge = keeping(judgeOf(constraint));
-    judges.set(constraint, judge);
+  let predicate = predicates.get(constraint);
+  if (predicate === undefined) {
+    predicate = memoize(predicateOf(constraint));
+    predicates.set(constraint, predicate);
   }
-  return judge(value);
+  return predicate(value);
 }
 
-function judgeOf([, operator, wanted = '']: Constraint): Judge {
-  if (operator !== 'LIKE' && operator !== 'UNLIKE') return (value) => sameText(value) === sameText(wanted);
+function predicateOf([, operator, wanted = '']: Constraint): Predicate {
+  if (operator !== 'LIKE' && operator !== 'UNLIKE') return (value) => normalize(value) === normalize(wanted);
   const matches = compilePattern(wanted);
   if (matches === undefined) return () => false;
   return (value) => matches(value) === (operator === 'LIKE');
 }
 
 /** Normalizes numbers, so that 1 equals 1.0. */
-function sameText(value: string): string {
+function normalize(value: string): string {
   return NUMBER.test(value) ? formatScalar(Number(value)) : value;
 }
 
-function keeping(judge: Judge): Judge {
+function memoize(predicate: Predicate): Predicate {
   const found = new Map<string, boolean>();
   return (value) => {
     const known = found.get(value);
     if (known !== undefined) return known;
-    if (found.size >= MAX_KEPT) found.clear();
-    const isGood = judge(value);
+    if (found.size >= MAX_CACHED) found.clear();
+    const isGood = predicate(value);
     found.set(value, isGood);
     return isGood;
   };

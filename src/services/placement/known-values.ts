@@ -1,30 +1,30 @@
 /** The values that the usable agents have for an app's constraints: what GROUP_BY without a number spreads over. */
-import type { Values } from './counted-constraints.js';
+import type { ConstraintValues } from './counted-constraints.js';
 import type { ContainerSupport } from './engine-needs.js';
-import { type Spot, valuesAt } from './field-value.js';
+import { type AgentProperties, constraintValuesOf } from './field-value.js';
 import { isAgentLeaving, type OpenOffer } from './open-offer.js';
-import type { PassInput } from './placement.js';
-import { mayRunOn, type Shape } from './shape.js';
+import type { PlacementInput } from './placement.js';
+import { mayRunOn, type ResourceProfile } from './shape.js';
 
-export class KnownValues {
-  readonly #input: PassInput;
+export class SpreadCandidates {
+  readonly #input: PlacementInput;
   readonly #offers: readonly OpenOffer[];
-  readonly #found = new Map<string, readonly Values[]>();
+  readonly #found = new Map<string, readonly ConstraintValues[]>();
 
-  constructor(input: PassInput, offers: readonly OpenOffer[]) {
+  constructor(input: PlacementInput, offers: readonly OpenOffer[]) {
     this.#input = input;
     this.#offers = offers;
   }
 
   /** Returns the distinct values of the agents on which this shape may start now, whether or not they have enough free resources. */
-  of(shape: Shape, fields: readonly string[]): readonly Values[] {
+  of(shape: ResourceProfile, fields: readonly string[]): readonly ConstraintValues[] {
     const key = [...fields, shape.key].join('\n');
     const known = this.#found.get(key);
     if (known !== undefined) return known;
-    const distinct = new Map<string, Values>();
+    const distinct = new Map<string, ConstraintValues>();
     for (const { spot, support } of this.#usableAgents()) {
       if (!mayRunOn(shape, spot, support, this.#input.region)) continue;
-      const values = valuesAt(spot, fields);
+      const values = constraintValuesOf(spot, fields);
       distinct.set(fields.map((field) => values[field]).join('\0'), values);
     }
     const found = [...distinct.values()];
@@ -33,7 +33,7 @@ export class KnownValues {
   }
 
   /** An agent's offer can arrive before the master has reported the agent, so both sources count. */
-  *#usableAgents(): Iterable<{ readonly spot: Spot; readonly support: ContainerSupport }> {
+  *#usableAgents(): Iterable<{ readonly spot: AgentProperties; readonly support: ContainerSupport }> {
     const { agents, at } = this.#input;
     for (const agent of agents.values())
       if (agent.isAway !== true && !isAgentLeaving(agent, at)) yield { spot: agent, support: agent };

@@ -1,20 +1,20 @@
 /** Allocates an instance's resources from an offer and builds its task. */
 
 import { present } from '../../base/assert.js';
-import type { Place } from '../core/model.js';
-import type { Contender } from './contender.js';
-import type { Values } from './counted-constraints.js';
+import type { InstancePlacement } from '../core/model.js';
+import type { PendingApp } from './contender.js';
+import type { ConstraintValues } from './counted-constraints.js';
 import { portNeedsOf } from './host-ports.js';
 import { newVolumes } from './new-volumes.js';
 import type { OpenOffer } from './open-offer.js';
-import type { PassInput, PlacedTask } from './placement.js';
-import { shapeOf } from './shape.js';
+import type { PlacementInput, PlacedTask } from './placement.js';
+import { resourceProfileOf } from './shape.js';
 import { tasksOf } from './task-group.js';
 
 /** Places the app's next waiting instance on the offer. The caller must have checked that it fits. */
-export function launch({ demand, next }: Contender, offer: OpenOffer, values: Values, input: PassInput): PlacedTask {
+export function placeOnOffer({ demand, next }: PendingApp, offer: OpenOffer, values: ConstraintValues, input: PlacementInput): PlacedTask {
   const { at, isRestingPort, random } = input;
-  const { accepted, amounts, volumes } = shapeOf(demand.spec);
+  const { accepted, amounts, volumes } = resourceProfileOf(demand.spec);
   const { agentId, hasEngine, lacksDockerSemantics, id: offerId, room, spot } = offer;
   const waiting = present(next, 'only who waits has a turn');
   const needs = portNeedsOf(demand.spec);
@@ -23,7 +23,7 @@ export function launch({ demand, next }: Contender, offer: OpenOffer, values: Va
   const isLastChoice = (port: number) => isRestingPort(agentId, port);
   const taken = present(room.takePorts(wanted, { accepted, random, isLastChoice }), 'ports that fit can be taken');
   let count = 0;
-  const place: Place = {
+  const place: InstancePlacement = {
     agentId,
     host: spot.host,
     region: spot.region,

@@ -5,27 +5,27 @@
  */
 
 import type { UnusedOffer } from '../core/view.js';
-import { Contender } from './contender.js';
-import { CountedConstraints, fieldsOf, hasCounted, type Values } from './counted-constraints.js';
-import { valuesAt } from './field-value.js';
-import { Homecoming } from './homecoming.js';
-import { KnownValues } from './known-values.js';
-import { launch } from './launch.js';
-import { type OpenOffer, openOffer, use } from './open-offer.js';
-import type { Demand, PassInput, PassResult, PlacedTask } from './placement.js';
-import { RejectSurvey } from './reject-survey.js';
-import { type Amounts, fits, leastOf, shapeOf } from './shape.js';
-import { ShapeLine } from './shape-line.js';
-import { TurnQueue } from './turn-queue.js';
+import { PendingApp } from './contender.js';
+import { CountedConstraints, constraintFieldsOf, hasCountedConstraints, type ConstraintValues } from './counted-constraints.js';
+import { constraintValuesOf } from './field-value.js';
+import { ResidentPlacement } from './homecoming.js';
+import { SpreadCandidates } from './known-values.js';
+import { placeOnOffer } from './launch.js';
+import { type OpenOffer, openOffer, markOfferUsed } from './open-offer.js';
+import type { PlacementDemand, PlacementInput, PlacementResult, PlacedTask } from './placement.js';
+import { RejectionAnalyzer } from './reject-survey.js';
+import { type Amounts, fitsOffer, minAmountsOf, resourceProfileOf } from './shape.js';
+import { ProfileQueue } from './shape-line.js';
+import { PriorityQueue } from './turn-queue.js';
 
 const FEW = 100;
 /** Number of offers examined per slice when collecting rejection reasons. */
-const OFFERS_OF_A_SLICE = 500;
+const OFFERS_PER_SLICE = 500;
 
 /**
  * Runs a placement pass in slices of about 50 µs each. What the caller does between slices does not affect the result.
  */
-export function* matchInSlices(input: PassInput): Generator<undefined, PassResult, undefined> {
+export function* matchInSlices(input: PlacementInput): Generator<undefined, PlacementResult, undefined> {
   const pass = new Pass(input);
   yield* pass.open();
   while (yield* pass.round());
@@ -33,17 +33,17 @@ export function* matchInSlices(input: PassInput): Generator<undefined, PassResul
 }
 
 class Pass {
-  readonly #input: PassInput;
+  readonly #input: PlacementInput;
   readonly #offers: OpenOffer[] = [];
-  readonly #contenders: Contender[] = [];
-  readonly #lines = new TurnQueue<ShapeLine>();
+  readonly #pendingApps: PendingApp[] = [];
+  readonly #queues = new PriorityQueue<ProfileQueue>();
   readonly #placed: PlacedTask[] = [];
   readonly #counters = new Map<string, CountedConstraints>();
-  #homecoming: Homecoming | undefined;
+  #residents: ResidentPlacement | undefined;
   /** Offers that may still fit an instance. */
   #open: readonly OpenOffer[] = [];
   /** The minimum requirement for each resource across all waiting apps. */
-  #least: Amounts = leastOf([]);
+  #least: Amounts = minAmountsOf([]);
   #left = 0;
   #underWay: number;
   /** Number of apps that still have waiting instances. */
@@ -51,7 +51,7 @@ class Pass {
   /** True if an app was skipped because of its per-app launch limit. */
   #hasHeldBack = false;
 
-  constructor(input: PassInput) {
+  constructor(input: PlacementInput) {
     this.#input = input;
     this.#underWay = input.underWay ?? input.demands.reduce((sum, { underWay }) => sum + underWay, 0);
   }
@@ -62,27 +62,27 @@ class Pass {
       this.#offers.push(openOffer(offer, this.#input));
       yield;
     }
-    yield* this.#bringHome();
+    yield* this.#placeResidents();
     this.#open = [
       ...this.#offers.filter(({ isLastChoice }) => !isLastChoice),
       ...this.#offers.filter(({ isLastChoice }) => isLastChoice),
     ];
-    const known = new KnownValues(this.#input, this.#offers);
-    const lines = new Map<string, ShapeLine>();
+    const known = new SpreadCandidates(this.#input, this.#offers);
+    const queues = new Map<string, ProfileQueue>();
     for (const demand of demands) {
       if (demand.waiting.length === 0) continue;
-      this.#enter(demand, lines, known);
+      this.#enter(demand, queues, known);
       yield;
     }
-    for (const line of lines.values()) this.#lines.add(line);
-    this.#least = leastOf([...lines.values()].map(({ shape }) => shape));
+    for (const profileQueue of queues.values()) this.#queues.add(profileQueue);
+    this.#least = minAmountsOf([...queues.values()].map(({ shape }) => shape));
   }
 
-  *#bringHome(): Generator<undefined, void, undefined> {
+  *#placeResidents(): Generator<undefined, void, undefined> {
     for (const demand of this.#input.demands)
       for (const returning of demand.returning ?? []) {
-        this.#homecoming ??= new Homecoming(this.#offers, this.#input);
-        const placed = this.#homecoming.place(demand, returning);
+        this.#residents ??= new ResidentPlacement(this.#offers, this.#input);
+        const placed = this.#residents.place(demand, returning);
         if (placed === undefined) continue;
         this.#placed.push(placed);
         this.#underWay++;
@@ -90,25 +90,25 @@ class Pass {
       }
   }
 
-  #enter(demand: Demand, lines: Map<string, ShapeLine>, known: KnownValues): void {
-    const shape = shapeOf(demand.spec);
-    const contender = new Contender(demand, this.#countersOf(demand, known));
-    const line = lines.get(shape.key) ?? new ShapeLine(shape);
-    lines.set(shape.key, line);
-    line.apps.add(contender);
-    this.#contenders.push(contender);
-    this.#left += contender.left;
+  #enter(demand: PlacementDemand, queues: Map<string, ProfileQueue>, known: SpreadCandidates): void {
+    const shape = resourceProfileOf(demand.spec);
+    const pendingApp = new PendingApp(demand, this.#countersOf(demand, known));
+    const profileQueue = queues.get(shape.key) ?? new ProfileQueue(shape);
+    queues.set(shape.key, profileQueue);
+    profileQueue.apps.add(pendingApp);
+    this.#pendingApps.push(pendingApp);
+    this.#left += pendingApp.left;
     this.#waitingApps++;
   }
 
   /** Each run of a job is a demand of its own. The runs share their counters, so that they see each other within a pass. */
-  #countersOf(demand: Demand, known: KnownValues): CountedConstraints | undefined {
+  #countersOf(demand: PlacementDemand, known: SpreadCandidates): CountedConstraints | undefined {
     const { departing, placed, spec, spreadOver, version, waiting } = demand;
     const { constraints } = spec;
-    if (!hasCounted(constraints)) return undefined;
+    if (!hasCountedConstraints(constraints)) return undefined;
     const key = JSON.stringify([spec.id, version, constraints]);
     const total = Math.max(spec.instances, placed.length + waiting.length);
-    const candidates = () => spreadOver ?? known.of(shapeOf(spec), fieldsOf(constraints));
+    const candidates = () => spreadOver ?? known.of(resourceProfileOf(spec), constraintFieldsOf(constraints));
     const counters =
       this.#counters.get(key) ?? new CountedConstraints(constraints, { placed, departing, total, candidates });
     this.#counters.set(key, counters);
@@ -124,33 +124,33 @@ class Pass {
     const before = this.#placed.length;
     // Spread a few instances over different agents. With many, put more into each ACCEPT.
     const share = this.#left / Math.max(1, this.#open.length);
-    const most = Math.ceil(this.#left <= FEW ? share : 2 * share);
+    const limit = Math.ceil(this.#left <= FEW ? share : 2 * share);
     const full = new Set<OpenOffer>();
     for (const offer of this.#open) {
       if (this.#isOver) break;
-      if (!this.#fill(offer, most)) full.add(offer);
+      if (!this.#fill(offer, limit)) full.add(offer);
       yield;
     }
     this.#open = this.#open.filter((offer) => !full.has(offer));
     return !this.#isOver && this.#placed.length > before;
   }
 
-  /** Places up to `most` instances on the offer. Returns whether it may take more in a later round. */
-  #fill(offer: OpenOffer, most: number): boolean {
+  /** Places up to `limit` instances on the offer. Returns whether it may take more in a later round. */
+  #fill(offer: OpenOffer, limit: number): boolean {
     const { cpus, mem } = offer.room.free();
     if (cpus < this.#least.cpus || mem < this.#least.mem) return false;
-    const passedOver = new Set<ShapeLine>();
+    const passedOver = new Set<ProfileQueue>();
     let count = 0;
-    for (; count < most && !this.#isOver; count++) {
-      const line = this.#nextFor(offer, passedOver);
-      if (line === undefined) break;
-      this.#place(offer, line);
+    for (; count < limit && !this.#isOver; count++) {
+      const profileQueue = this.#nextFor(offer, passedOver);
+      if (profileQueue === undefined) break;
+      this.#place(offer, profileQueue);
     }
-    for (const line of passedOver) {
-      line.apps.takeBack();
-      this.#lines.raise(line);
+    for (const profileQueue of passedOver) {
+      profileQueue.apps.takeBack();
+      this.#queues.raise(profileQueue);
     }
-    this.#lines.takeBack();
+    this.#queues.takeBack();
     return count > 0 || passedOver.size > 0;
   }
 
@@ -158,63 +158,63 @@ class Pass {
    * Returns the queue headed by the highest-priority app that fits the offer. Queues in which an app was skipped are
    * added to `passedOver`.
    */
-  #nextFor(offer: OpenOffer, passedOver: Set<ShapeLine>): ShapeLine | undefined {
+  #nextFor(offer: OpenOffer, passedOver: Set<ProfileQueue>): ProfileQueue | undefined {
     for (;;) {
-      const line = this.#lines.first;
-      const contender = line?.apps.first;
-      if (line === undefined || contender === undefined) return undefined;
-      if (!fits(line.shape, offer, this.#input.region)) this.#lines.setFirstAside();
-      else if (this.#suits(contender, offer)) return line;
+      const profileQueue = this.#queues.first;
+      const pendingApp = profileQueue?.apps.first;
+      if (profileQueue === undefined || pendingApp === undefined) return undefined;
+      if (!fitsOffer(profileQueue.shape, offer, this.#input.region)) this.#queues.setFirstAside();
+      else if (this.#suits(pendingApp, offer)) return profileQueue;
       else {
-        passedOver.add(line);
-        line.apps.setFirstAside();
-        this.#lines.removeFirst();
-        if (line.apps.first === undefined) this.#lines.setAside(line);
-        else this.#lines.add(line);
+        passedOver.add(profileQueue);
+        profileQueue.apps.setFirstAside();
+        this.#queues.removeFirst();
+        if (profileQueue.apps.first === undefined) this.#queues.setAside(profileQueue);
+        else this.#queues.add(profileQueue);
       }
     }
   }
 
-  #suits(contender: Contender, { agentId, spot }: OpenOffer): boolean {
-    if (contender.demand.shunned?.has(agentId) === true) return false;
-    if (this.#waitingApps > 1 && contender.underWay >= this.#input.mostUnderWay / 2) {
+  #suits(pendingApp: PendingApp, { agentId, spot }: OpenOffer): boolean {
+    if (pendingApp.demand.shunned?.has(agentId) === true) return false;
+    if (this.#waitingApps > 1 && pendingApp.underWay >= this.#input.mostUnderWay / 2) {
       this.#hasHeldBack = true;
       return false;
     }
-    return !contender.isCounting || contender.accepts(valuesAt(spot, contender.fields));
+    return !pendingApp.isCounting || pendingApp.accepts(constraintValuesOf(spot, pendingApp.fields));
   }
 
-  #place(offer: OpenOffer, line: ShapeLine): void {
-    this.#lines.removeFirst();
-    const contender = line.apps.removeFirst();
-    if (contender === undefined) return;
-    const values = valuesAt(offer.spot, contender.fields);
-    use(offer);
-    this.#placed.push(launch(contender, offer, values, this.#input));
-    contender.place(values);
+  #place(offer: OpenOffer, profileQueue: ProfileQueue): void {
+    this.#queues.removeFirst();
+    const pendingApp = profileQueue.apps.removeFirst();
+    if (pendingApp === undefined) return;
+    const values = constraintValuesOf(offer.spot, pendingApp.fields);
+    markOfferUsed(offer);
+    this.#placed.push(placeOnOffer(pendingApp, offer, values, this.#input));
+    pendingApp.place(values);
     this.#underWay++;
     this.#left--;
-    if (contender.left > 0) line.apps.add(contender);
+    if (pendingApp.left > 0) profileQueue.apps.add(pendingApp);
     else this.#waitingApps--;
-    if (line.apps.first !== undefined) this.#lines.add(line);
-    else this.#lines.setAside(line);
+    if (profileQueue.apps.first !== undefined) this.#queues.add(profileQueue);
+    else this.#queues.setAside(profileQueue);
   }
 
-  *result(): Generator<undefined, PassResult, undefined> {
+  *result(): Generator<undefined, PlacementResult, undefined> {
     const isHeld = this.#left > 0 && (this.#isOver || this.#hasHeldBack);
     const kept = new Set(isHeld ? this.#open : []);
     const unused = this.#offers.filter((offer) => offer.taken === 0 && !kept.has(offer));
-    const survey = new RejectSurvey(this.#offers, this.#input);
+    const survey = new RejectionAnalyzer(this.#offers, this.#input);
     const examples = new Map<string, readonly UnusedOffer[]>();
-    const rejects = new Map(this.#homecoming?.rejects);
-    const skippedForSpread = new Map<string, ReadonlyMap<string, Values>>();
-    for (const contender of this.#contenders) {
-      if (contender.left === 0) continue;
-      const found = survey.of(contender);
-      rejects.set(contender.demand.id, found.summary);
-      examples.set(contender.demand.id, found.examples);
-      if (found.skippedForSpread !== undefined) skippedForSpread.set(contender.demand.id, found.skippedForSpread);
-      for (let seen = 0; seen < this.#offers.length; seen += OFFERS_OF_A_SLICE) yield;
+    const rejects = new Map(this.#residents?.rejects);
+    const skippedForSpread = new Map<string, ReadonlyMap<string, ConstraintValues>>();
+    for (const pendingApp of this.#pendingApps) {
+      if (pendingApp.left === 0) continue;
+      const found = survey.of(pendingApp);
+      rejects.set(pendingApp.demand.id, found.summary);
+      examples.set(pendingApp.demand.id, found.examples);
+      if (found.skippedForSpread !== undefined) skippedForSpread.set(pendingApp.demand.id, found.skippedForSpread);
+      for (let seen = 0; seen < this.#offers.length; seen += OFFERS_PER_SLICE) yield;
     }
     return { placed: this.#placed, unused: unused.map(({ id }) => id), rejects, examples, skippedForSpread };
   }

@@ -5,11 +5,11 @@ import { uuidOf } from '../core/instance-id.js';
 import { persistentVolumesOf } from '../spec/app-traits.js';
 import { volumeIdOf } from '../spec/resident-rules.js';
 import type { OpenOffer } from './open-offer.js';
-import { type Reserver, reserve } from './reserved-resources.js';
-import type { TaskOrder } from './task-info.js';
+import { type Reserver, buildReserveOperations } from './reserved-resources.js';
+import type { TaskBuildInput } from './task-info.js';
 
 /** Builds the RESERVE and CREATE operations. `order` excludes the volumes, which must be known to fit. */
-export function newVolumes(order: TaskOrder, offer: OpenOffer, reserver: Reserver & { readonly instanceId: string }) {
+export function newVolumes(order: TaskBuildInput, offer: OpenOffer, reserver: Reserver & { readonly instanceId: string }) {
   const { spec } = order.demand;
   const wanted = persistentVolumesOf(spec);
   const disks = offer.disks.take(wanted.map(({ persistent }) => persistent));
@@ -22,5 +22,5 @@ export function newVolumes(order: TaskOrder, offer: OpenOffer, reserver: Reserve
     const volume = { container_path: containerPath, mode: 'RW' } as const;
     return { ...resource, disk: { ...resource.disk, persistence: { id }, volume } };
   });
-  return { made, ...reserve([...order.resources, ...volumes], { ...reserver, role: spec.role }) };
+  return { made, ...buildReserveOperations([...order.resources, ...volumes], { ...reserver, role: spec.role }) };
 }

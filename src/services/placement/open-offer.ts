@@ -1,21 +1,21 @@
 /** An offer during a placement pass: its remaining resources and its agent's properties. */
 
-import { type AcceptedResources, milliOf, OfferRoom } from '../../client/offer-room.js';
+import { type AcceptedResources, scalarToMilli, RemainingOffer } from '../../client/offer-room.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import type { AgentFacts } from '../core/protocol.js';
-import { DiskRoom } from './disk-room.js';
-import { type Spot, spotOf } from './field-value.js';
-import type { PassInput } from './placement.js';
-import { isOfOneInstance } from './reserved-resources.js';
+import type { SchedulerAgent } from '../core/protocol.js';
+import { OfferDisks } from './disk-room.js';
+import { type AgentProperties, agentPropertiesOf } from './field-value.js';
+import type { PlacementInput } from './placement.js';
+import { isReservedForInstance } from './reserved-resources.js';
 
 export interface OpenOffer {
   readonly offer: mesos.Offer;
   readonly id: string;
   readonly agentId: string;
   readonly role: string;
-  readonly spot: Spot;
-  readonly room: OfferRoom;
-  readonly disks: DiskRoom;
+  readonly spot: AgentProperties;
+  readonly room: RemainingOffer;
+  readonly disks: OfferDisks;
   /** Whether the original offer contained reserved resources, unreserved resources, or both. */
   readonly kinds: AcceptedResources;
   /** True if the agent is draining or its maintenance is imminent. */
@@ -45,12 +45,12 @@ type Content = Pick<OpenOffer, 'disks' | 'hasGpus' | 'kinds' | 'room' | 'spot'>;
 /** Cache of parsed offers, for those held across passes. An entry is dropped when resources are taken from it. */
 const contents = new WeakMap<mesos.Offer, Content>();
 
-export function openOffer(offer: mesos.Offer, { agents, at, isRestingPort }: PassInput): OpenOffer {
+export function openOffer(offer: mesos.Offer, { agents, at, isRestingPort }: PlacementInput): OpenOffer {
   const agentId = offer.agent_id.value;
   const agent = agents.get(agentId);
   const content = contents.get(offer) ?? readOffer(offer);
   const { room } = content;
-  const leavesAt = nextAbsence(offer.unavailability, agent, at);
+  const leavesAt = nextMaintenanceAt(offer.unavailability, agent, at);
   return {
     offer,
     id: offer.id.value,
@@ -66,33 +66,33 @@ export function openOffer(offer: mesos.Offer, { agents, at, isRestingPort }: Pas
 }
 
 /** Whether the agent is draining, or its maintenance is too near to start a task there. */
-export function isAgentLeaving({ isDraining, unavailableAt }: AgentFacts, at: number): boolean {
+export function isAgentLeaving({ isDraining, unavailableAt }: SchedulerAgent, at: number): boolean {
   return isDraining || (unavailableAt !== undefined && unavailableAt <= at + LEAVING_MS);
 }
 
 /** Marks the offer as used. Call it before taking resources. */
-export function use(open: OpenOffer): void {
+export function markOfferUsed(open: OpenOffer): void {
   contents.delete(open.offer);
   open.taken++;
 }
 
 function readOffer(offer: mesos.Offer): Content {
-  const resources = (offer.resources ?? []).filter((resource) => !isOfOneInstance(resource));
-  const room = new OfferRoom(resources);
+  const resources = (offer.resources ?? []).filter((resource) => !isReservedForInstance(resource));
+  const room = new RemainingOffer(resources);
   const content: Content = {
     room,
-    disks: new DiskRoom(resources, room),
-    spot: spotOf(offer),
+    disks: new OfferDisks(resources, room),
+    spot: agentPropertiesOf(offer),
     kinds: { reserved: hasAny(room, 'reserved'), unreserved: hasAny(room, 'unreserved') },
-    hasGpus: resources.some((resource) => resource.name === 'gpus' && milliOf(resource) > 0),
+    hasGpus: resources.some((resource) => resource.name === 'gpus' && scalarToMilli(resource) > 0),
   };
   contents.set(offer, content);
   return content;
 }
 
-function nextAbsence(
+function nextMaintenanceAt(
   unavailability: mesos.Unavailability | undefined,
-  agent: AgentFacts | undefined,
+  agent: SchedulerAgent | undefined,
   at: number,
 ): number {
   const known = agent?.unavailableAt ?? Number.POSITIVE_INFINITY;
@@ -102,12 +102,12 @@ function nextAbsence(
   return endsAt <= at ? known : Math.min(known, beginsAt);
 }
 
-function hasOnly(room: OfferRoom, isResting: (port: number) => boolean): boolean {
+function hasOnly(room: RemainingOffer, isResting: (port: number) => boolean): boolean {
   const { ports } = room.free();
   return ports > 0 && ports <= FEW_PORTS && [...room.ports()].every(isResting);
 }
 
-function hasAny(room: OfferRoom, kind: keyof AcceptedResources): boolean {
+function hasAny(room: RemainingOffer, kind: keyof AcceptedResources): boolean {
   const { cpus, mem } = room.free({ reserved: false, unreserved: false, [kind]: true });
   return cpus > 0 || mem > 0;
 }

@@ -2,15 +2,15 @@
 
 import type { Random } from '../../base/random.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import type { Place } from '../core/model.js';
-import type { AgentFacts } from '../core/protocol.js';
-import type { Reject, UnusedOffer } from '../core/view.js';
+import type { InstancePlacement } from '../core/model.js';
+import type { SchedulerAgent } from '../core/protocol.js';
+import type { OfferRejectionCount, UnusedOffer } from '../core/view.js';
 import type { AppSpec } from '../spec/app-spec.js';
-import type { Values } from './counted-constraints.js';
+import type { ConstraintValues } from './counted-constraints.js';
 import type { Reserver } from './reserved-resources.js';
 
 /** Waiting instances of one app configuration, or a waiting job run. */
-export interface Demand {
+export interface PlacementDemand {
   /** The app id or run id. */
   readonly id: string;
   readonly spec: AppSpec;
@@ -21,15 +21,15 @@ export interface Demand {
   /** The tasks to place, oldest first. */
   readonly waiting: readonly WaitingTask[];
   /** Further waiting tasks that already have persistent volumes and can run only on those. */
-  readonly returning?: readonly ReturningTask[] | undefined;
+  readonly returning?: readonly WaitingResidentTask[] | undefined;
   /** Ids of agents on which `waiting` tasks must not be placed. */
   readonly shunned?: ReadonlySet<string> | undefined;
   /** Where the instances of this configuration are, without those in `departing`. Constraints count them. */
-  readonly placed: readonly Place[];
+  readonly placed: readonly InstancePlacement[];
   /** Where instances of this configuration are stopping, or run on an agent that goes into maintenance. */
-  readonly departing?: readonly Place[] | undefined;
+  readonly departing?: readonly InstancePlacement[] | undefined;
   /** The values of the agents over which GROUP_BY without a number spreads. Undefined means all usable agents. */
-  readonly spreadOver?: readonly Values[] | undefined;
+  readonly spreadOver?: readonly ConstraintValues[] | undefined;
   /** Number of this demand's instances that are launching (between ACCEPT and TASK_RUNNING). */
   readonly underWay: number;
 }
@@ -46,16 +46,16 @@ export interface WaitingTask {
   readonly extraLabels?: readonly mesos.Label[] | undefined;
 }
 
-export interface ReturningTask extends WaitingTask {
+export interface WaitingResidentTask extends WaitingTask {
   /** Placement of the last task that used these volumes. */
-  readonly home: Place;
+  readonly home: InstancePlacement;
 }
 
-export interface PassInput {
+export interface PlacementInput {
   readonly offers: readonly mesos.Offer[];
-  readonly demands: readonly Demand[];
+  readonly demands: readonly PlacementDemand[];
   /** Agents by id, for fault domains, maintenance, and the values that GROUP_BY spreads over. */
-  readonly agents: ReadonlyMap<string, AgentFacts>;
+  readonly agents: ReadonlyMap<string, SchedulerAgent>;
   readonly random: Random;
   /** Time of the pass, in Unix ms. */
   readonly at: number;
@@ -76,7 +76,7 @@ export interface PlacedTask {
   readonly instanceId: string;
   readonly taskId: string;
   readonly offerId: string;
-  readonly place: Place;
+  readonly place: InstancePlacement;
   readonly task: mesos.TaskInfo;
   /** RESERVE and CREATE operations that must precede the launch. */
   readonly operations?: readonly mesos.Offer_Operation[] | undefined;
@@ -89,7 +89,7 @@ export interface PlacedTask {
   readonly group?: mesos.Offer_Operation_LaunchGroup | undefined;
 }
 
-export interface PassResult {
+export interface PlacementResult {
   readonly placed: readonly PlacedTask[];
   /**
    * Ids of untouched offers that no waiting instance can use. Other untouched offers may be held until fewer launches
@@ -97,9 +97,9 @@ export interface PassResult {
    */
   readonly unused: readonly string[];
   /** Rejection counts by demand id, for demands that still have waiting instances. */
-  readonly rejects: ReadonlyMap<string, readonly Reject[]>;
+  readonly rejects: ReadonlyMap<string, readonly OfferRejectionCount[]>;
   /** A sample of the offers counted in `rejects`, by demand id. */
   readonly examples?: ReadonlyMap<string, readonly UnusedOffer[]> | undefined;
   /** By demand and agent id: the values of agents that could take an instance, but were skipped because other agents have fewer. */
-  readonly skippedForSpread?: ReadonlyMap<string, ReadonlyMap<string, Values>> | undefined;
+  readonly skippedForSpread?: ReadonlyMap<string, ReadonlyMap<string, ConstraintValues>> | undefined;
 }

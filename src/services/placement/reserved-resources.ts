@@ -19,18 +19,18 @@ export interface Reserver {
 }
 
 /** The resources in an offer that are reserved for one instance. */
-export interface Reserved {
+export interface InstanceReservedResources {
   readonly frameworkId: string | undefined;
   readonly resources: mesos.Resource[];
 }
 
-export function isOfOneInstance(resource: mesos.Resource): boolean {
+export function isReservedForInstance(resource: mesos.Resource): boolean {
   return labelOf(resource, INSTANCE_LABEL) !== undefined;
 }
 
 /** Groups an offer's reserved resources by instance id. */
-export function reservedIn({ resources = [] }: mesos.Offer): ReadonlyMap<string, Reserved> {
-  const found = new Map<string, Reserved>();
+export function reservedIn({ resources = [] }: mesos.Offer): ReadonlyMap<string, InstanceReservedResources> {
+  const found = new Map<string, InstanceReservedResources>();
   for (const resource of resources) {
     const instanceId = labelOf(resource, INSTANCE_LABEL);
     if (instanceId === undefined) continue;
@@ -64,7 +64,7 @@ export function parseOperationId(id: string): { readonly step: OperationStep; re
  * Builds RESERVE and CREATE for a task's resources, including its volumes. Also returns the resources in their reserved
  * form.
  */
-export function reserve(
+export function buildReserveOperations(
   unreserved: readonly mesos.Resource[],
   { frameworkId, instanceId, principal, role }: Reserver & { readonly instanceId: string; readonly role: string },
 ): { readonly resources: mesos.Resource[]; readonly operations: readonly mesos.Offer_Operation[] } {
@@ -92,7 +92,7 @@ export function reserve(
  * Builds DESTROY for any volumes, which deletes their data, followed by UNRESERVE. Pass `id` to get status updates for
  * the UNRESERVE.
  */
-export function unreserve(resources: readonly mesos.Resource[], id?: string): readonly mesos.Offer_Operation[] {
+export function buildUnreserveOperations(resources: readonly mesos.Resource[], id?: string): readonly mesos.Offer_Operation[] {
   const volumes = resources.filter(isVolume);
   const last: mesos.Offer_Operation = {
     type: 'UNRESERVE',

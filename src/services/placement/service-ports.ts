@@ -21,7 +21,7 @@ export function servicePortsOf(spec: AppSpec): readonly number[] {
 /**
  * Assigns the missing service ports, reusing those of the `previous` definition. `taken` holds the ports of other apps.
  */
-export function giveServicePorts(
+export function assignServicePorts(
   spec: AppSpec,
   previous: AppSpec | undefined,
   taken: TakenPorts,

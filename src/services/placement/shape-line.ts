@@ -1,17 +1,17 @@
 /** A priority queue of apps with the same resource profile. Queues are ordered by their first app. */
-import type { Contender } from './contender.js';
-import type { Shape } from './shape.js';
-import { type Turn, TurnQueue } from './turn-queue.js';
+import type { PendingApp } from './contender.js';
+import type { ResourceProfile } from './shape.js';
+import { type Prioritized, PriorityQueue } from './turn-queue.js';
 
-export class ShapeLine implements Turn<ShapeLine> {
-  readonly shape: Shape;
-  readonly apps = new TurnQueue<Contender>();
+export class ProfileQueue implements Prioritized<ProfileQueue> {
+  readonly shape: ResourceProfile;
+  readonly apps = new PriorityQueue<PendingApp>();
 
-  constructor(shape: Shape) {
+  constructor(shape: ResourceProfile) {
     this.shape = shape;
   }
 
-  isBefore({ apps }: ShapeLine): boolean {
+  isBefore({ apps }: ProfileQueue): boolean {
     return this.apps.first !== undefined && (apps.first === undefined || this.apps.first.isBefore(apps.first));
   }
 }

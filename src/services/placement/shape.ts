@@ -4,12 +4,12 @@
  */
 
 import type { AcceptedResources } from '../../client/offer-room.js';
-import type { RejectReason } from '../core/view.js';
+import type { OfferRejectionReason } from '../core/view.js';
 import type { AppSpec, Constraint, PersistentVolume } from '../spec/app-spec.js';
 import { persistentVolumesOf, withMinimumCpus } from '../spec/app-traits.js';
-import { type ContainerSupport, mayUseEngine, needsDockerSemantics, onlyOfEngine } from './engine-needs.js';
-import type { Spot } from './field-value.js';
-import { isFixed, isMet } from './fixed-constraints.js';
+import { type ContainerSupport, mayUseDockerEngine, needsDockerSemantics, dockerEngineOnlyFields } from './engine-needs.js';
+import type { AgentProperties } from './field-value.js';
+import { isAgentOnlyConstraint, agentMeetsConstraint } from './fixed-constraints.js';
 import { portNeedsOf } from './host-ports.js';
 import type { OpenOffer } from './open-offer.js';
 
@@ -21,7 +21,7 @@ export interface Amounts {
   readonly gpus: number;
 }
 
-export interface Shape {
+export interface ResourceProfile {
   /** Identifies the profile. Apps with equal requirements have equal keys. */
   readonly key: string;
   readonly role: string;
@@ -43,21 +43,21 @@ export interface Shape {
 
 const MILLI = 1000;
 const GPU_LABEL = 'GPU_SCHEDULING_BEHAVIOR';
-const shapes = new WeakMap<AppSpec, Shape>();
+const profiles = new WeakMap<AppSpec, ResourceProfile>();
 
-export function shapeOf(spec: AppSpec): Shape {
-  const known = shapes.get(spec);
+export function resourceProfileOf(spec: AppSpec): ResourceProfile {
+  const known = profiles.get(spec);
   if (known !== undefined) return known;
-  const shape = makeShape(spec);
-  shapes.set(spec, shape);
-  return shape;
+  const profile = buildProfile(spec);
+  profiles.set(spec, profile);
+  return profile;
 }
 
-function makeShape(spec: AppSpec): Shape {
+function buildProfile(spec: AppSpec): ResourceProfile {
   const ports = portNeedsOf(spec).filter((need) => need !== null);
   const roles = spec.acceptedResourceRoles;
   const volumes = persistentVolumesOf(spec).map(({ persistent }) => persistent);
-  const shape = {
+  const profile = {
     role: spec.role,
     accepted: {
       // Resources already reserved for a role cannot be reserved for it again.
@@ -73,22 +73,22 @@ function makeShape(spec: AppSpec): Shape {
     volumes,
     anyPorts: ports.filter((port) => port === undefined).length,
     namedPorts: [...new Set(ports.filter((port) => port !== undefined))],
-    fixed: spec.constraints.filter(isFixed),
+    fixed: spec.constraints.filter(isAgentOnlyConstraint),
     namesRegion: spec.constraints.some(([field]) => field === '@region' || field === '@zone'),
-    needsEngine: onlyOfEngine(spec).length > 0,
+    needsEngine: dockerEngineOnlyFields(spec).length > 0,
     olderAgentNeeds: olderAgentNeedsOf(spec),
     mayWasteGpus: spec.gpus > 0 || spec.labels[GPU_LABEL]?.toLowerCase() === 'unrestricted',
   };
-  return { key: JSON.stringify(shape), ...shape };
+  return { key: JSON.stringify(profile), ...profile };
 }
 
-function olderAgentNeedsOf(spec: AppSpec): Shape['olderAgentNeeds'] {
+function olderAgentNeedsOf(spec: AppSpec): ResourceProfile['olderAgentNeeds'] {
   if (!needsDockerSemantics(spec)) return undefined;
-  return mayUseEngine(spec) ? 'engine' : 'upgrade';
+  return mayUseDockerEngine(spec) ? 'engine' : 'upgrade';
 }
 
 /** Returns the minimum of each resource across `shapes`. An offer below any minimum fits none of them. */
-export function leastOf(shapes: readonly Shape[]): Amounts {
+export function minAmountsOf(shapes: readonly ResourceProfile[]): Amounts {
   const least = (name: keyof Amounts) =>
     shapes.reduce((min, { amounts }) => Math.min(min, amounts[name]), Number.POSITIVE_INFINITY);
   return { cpus: least('cpus'), mem: least('mem'), disk: least('disk'), gpus: least('gpus') };
@@ -97,30 +97,30 @@ export function leastOf(shapes: readonly Shape[]): Amounts {
 /**
  * Whether an instance fits the offer's remaining resources. Constraints that depend on other instances are not checked.
  */
-export function fits(shape: Shape, offer: OpenOffer, region: string | undefined): boolean {
-  const free = offer.room.free(shape.accepted);
+export function fitsOffer(profile: ResourceProfile, offer: OpenOffer, region: string | undefined): boolean {
+  const free = offer.room.free(profile.accepted);
   return (
-    shape.amounts.cpus <= free.cpus &&
-    shape.amounts.mem <= free.mem &&
-    reasonAgainst(shape, offer, region) === undefined
+    profile.amounts.cpus <= free.cpus &&
+    profile.amounts.mem <= free.mem &&
+    offerRejectionReasonOf(profile, offer, region) === undefined
   );
 }
 
 /** Whether the agent's region, attributes and Docker Engine suit the shape. `region` is the master's. */
-export function mayRunOn(shape: Shape, spot: Spot, agent: ContainerSupport, region: string | undefined): boolean {
-  if (!shape.namesRegion && region !== undefined && spot.region !== undefined && spot.region !== region) return false;
-  const need = agent.lacksDockerSemantics === true ? shape.olderAgentNeeds : undefined;
-  if (need === 'upgrade' || ((shape.needsEngine || need === 'engine') && agent.hasEngine !== true)) return false;
-  return shape.fixed.length === 0 || shape.fixed.every((constraint) => isMet(constraint, spot));
+export function mayRunOn(profile: ResourceProfile, spot: AgentProperties, agent: ContainerSupport, region: string | undefined): boolean {
+  if (!profile.namesRegion && region !== undefined && spot.region !== undefined && spot.region !== region) return false;
+  const need = agent.lacksDockerSemantics === true ? profile.olderAgentNeeds : undefined;
+  if (need === 'upgrade' || ((profile.needsEngine || need === 'engine') && agent.hasEngine !== true)) return false;
+  return profile.fixed.length === 0 || profile.fixed.every((constraint) => agentMeetsConstraint(constraint, spot));
 }
 
 /** Returns the first reason to reject the offer, in Marathon's order, or undefined if it fits. */
-export function reasonAgainst(shape: Shape, offer: OpenOffer, region: string | undefined): RejectReason | undefined {
-  const { accepted, amounts, namedPorts, volumes } = shape;
+export function offerRejectionReasonOf(profile: ResourceProfile, offer: OpenOffer, region: string | undefined): OfferRejectionReason | undefined {
+  const { accepted, amounts, namedPorts, volumes } = profile;
   const { kinds, room, spot } = offer;
   const isAccepted = (accepted.reserved && kinds.reserved) || (accepted.unreserved && kinds.unreserved);
-  if (offer.role !== shape.role || !isAccepted) return 'UnfulfilledRole';
-  if (!mayRunOn(shape, spot, offer, region)) return 'UnfulfilledConstraint';
+  if (offer.role !== profile.role || !isAccepted) return 'UnfulfilledRole';
+  if (!mayRunOn(profile, spot, offer, region)) return 'UnfulfilledConstraint';
   if (offer.isLeaving) return 'AgentMaintenance';
   const free = room.free(accepted);
   if (amounts.cpus > free.cpus) return 'InsufficientCpus';
@@ -128,7 +128,7 @@ export function reasonAgainst(shape: Shape, offer: OpenOffer, region: string | u
   if (amounts.disk > free.disk) return 'InsufficientDisk';
   if (volumes.length > 0 && !offer.disks.holds(volumes, amounts.disk)) return 'InsufficientDisk';
   if (amounts.gpus > free.gpus) return 'InsufficientGpus';
-  if (shape.anyPorts + namedPorts.length > free.ports) return 'InsufficientPorts';
+  if (profile.anyPorts + namedPorts.length > free.ports) return 'InsufficientPorts';
   if (namedPorts.length > 0 && !namedPorts.every((port) => room.hasPort(port, accepted))) return 'InsufficientPorts';
-  return offer.hasGpus && !shape.mayWasteGpus ? 'DeclinedScarceResources' : undefined;
+  return offer.hasGpus && !profile.mayWasteGpus ? 'DeclinedScarceResources' : undefined;
 }

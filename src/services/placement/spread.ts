@@ -3,18 +3,18 @@
  * With several fields the first one decides and the others break ties, so two fields never block each other.
  */
 import type { Constraint } from '../spec/app-spec.js';
-import type { Values } from './counted-constraints.js';
+import type { ConstraintValues } from './counted-constraints.js';
 
 export function isSpread([, operator, value = '']: Constraint): boolean {
   return operator === 'GROUP_BY' && !(Number(value) > 0);
 }
 
 export interface SpreadInput {
-  readonly placed: readonly { readonly values: Values }[];
+  readonly placed: readonly { readonly values: ConstraintValues }[];
   /** The values of the agents that may take an instance. */
-  readonly candidates: readonly Values[];
+  readonly candidates: readonly ConstraintValues[];
   /** Whether the app's other constraints allow an agent. Once it is false for an agent, it must stay false until `invalidate` is called. */
-  isAllowed(values: Values): boolean;
+  isAllowed(values: ConstraintValues): boolean;
 }
 
 /** The number of instances that share each value of an agent, in the order of the fields. */
@@ -24,7 +24,7 @@ export class Spread {
   readonly #counts: ReadonlyMap<string, Map<string, number>>;
   readonly #input: SpreadInput;
   /** The lowest load, and the candidates that had it when it was computed. Loads only grow, so it is valid while one of them still has it. */
-  #lowest: { readonly load: Load; readonly candidates: Values[] } | undefined;
+  #lowest: { readonly load: Load; readonly candidates: ConstraintValues[] } | undefined;
 
   constructor(fields: readonly string[], input: SpreadInput) {
     this.#counts = new Map(fields.map((field) => [field, new Map<string, number>()]));
@@ -33,11 +33,11 @@ export class Spread {
   }
 
   /** Whether an instance on an agent with these values keeps the app as even as it can be. */
-  accepts(values: Values): boolean {
+  accepts(values: ConstraintValues): boolean {
     return compare(this.#loadOf(values), this.#lowestLoad()) <= 0;
   }
 
-  add(values: Values): void {
+  add(values: ConstraintValues): void {
     for (const [field, counts] of this.#counts) {
       const value = values[field];
       if (value !== undefined) counts.set(value, (counts.get(value) ?? 0) + 1);
@@ -48,7 +48,7 @@ export class Spread {
     this.#lowest = undefined;
   }
 
-  #loadOf(values: Values): Load {
+  #loadOf(values: ConstraintValues): Load {
     return Array.from(this.#counts, ([field, counts]) => counts.get(values[field] ?? '') ?? 0);
   }
 
@@ -57,7 +57,7 @@ export class Spread {
     return this.#lowest.load;
   }
 
-  #isStillLowest({ candidates, load }: { readonly load: Load; readonly candidates: Values[] }): boolean {
+  #isStillLowest({ candidates, load }: { readonly load: Load; readonly candidates: ConstraintValues[] }): boolean {
     if (load[0] === Number.POSITIVE_INFINITY) return true;
     for (let last = candidates.at(-1); last !== undefined; last = candidates.at(-1)) {
       if (this.#input.isAllowed(last) && compare(this.#loadOf(last), load) === 0) return true;
@@ -66,8 +66,8 @@ export class Spread {
     return false;
   }
 
-  #findLowest(): { readonly load: Load; readonly candidates: Values[] } {
-    let lowest = { load: [Number.POSITIVE_INFINITY] as Load, candidates: [] as Values[] };
+  #findLowest(): { readonly load: Load; readonly candidates: ConstraintValues[] } {
+    let lowest = { load: [Number.POSITIVE_INFINITY] as Load, candidates: [] as ConstraintValues[] };
     for (const values of this.#input.candidates) {
       if (!this.#input.isAllowed(values)) continue;
       const load = this.#loadOf(values);

@@ -45,11 +45,11 @@ export function agentCheckOf({ check }: AppSpec, ports: readonly TaskPort[]): me
     delay_seconds: check.delaySeconds,
     interval_seconds: check.intervalSeconds,
     timeout_seconds: check.timeoutSeconds,
-    ...lookOf(check, ports),
+    ...checkProbeOf(check, ports),
   };
 }
 
-function lookOf({ exec, http, tcp }: AppCheck, ports: readonly TaskPort[]): Partial<mesos.CheckInfo> {
+function checkProbeOf({ exec, http, tcp }: AppCheck, ports: readonly TaskPort[]): Partial<mesos.CheckInfo> {
   if (http !== undefined) return { type: 'HTTP', http: { port: portOf(http, ports), path: absolutePath(http.path) } };
   if (tcp !== undefined) return { type: 'TCP', tcp: { port: portOf(tcp, ports) } };
   return { type: 'COMMAND', command: { command: checkCommandOf(exec?.command ?? {}) } };

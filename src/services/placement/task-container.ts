@@ -12,7 +12,7 @@ import type { TaskPort } from './task-ports.js';
 const BRIDGE = 'bridge';
 const DRIVER_PREFIX = 'dvdi/';
 
-interface ContainerSurroundings {
+interface ContainerContext {
   readonly taskId: string;
   readonly ports: readonly TaskPort[];
   readonly hasEngine: boolean;
@@ -24,7 +24,7 @@ interface ContainerSurroundings {
  */
 export function containerOf(
   spec: AppSpec,
-  { hasEngine, ports, taskId }: ContainerSurroundings,
+  { hasEngine, ports, taskId }: ContainerContext,
 ): mesos.ContainerInfo | undefined {
   const { container, tty } = spec;
   if (container === undefined && isOnHostNetwork(spec) && tty !== true) return undefined;
@@ -35,11 +35,11 @@ export function containerOf(
     ...(tty === true ? { tty_info: {} } : {}),
   };
   return container?.type === 'DOCKER' && hasEngine
-    ? { ...common, type: 'DOCKER', ...ofEngine(spec, taskId, ports) }
-    : { ...common, type: 'MESOS', ...ofAgent(spec, ports) };
+    ? { ...common, type: 'DOCKER', ...dockerContainerOf(spec, taskId, ports) }
+    : { ...common, type: 'MESOS', ...mesosContainerOf(spec, ports) };
 }
 
-function ofAgent(spec: AppSpec, ports: readonly TaskPort[]): Partial<mesos.ContainerInfo> {
+function mesosContainerOf(spec: AppSpec, ports: readonly TaskPort[]): Partial<mesos.ContainerInfo> {
   const { docker, linuxInfo } = spec.container ?? {};
   const network_infos = isOnHostNetwork(spec)
     ? undefined
@@ -58,7 +58,7 @@ function ofAgent(spec: AppSpec, ports: readonly TaskPort[]): Partial<mesos.Conta
   };
 }
 
-function ofEngine(spec: AppSpec, taskId: string, ports: readonly TaskPort[]): Partial<mesos.ContainerInfo> {
+function dockerContainerOf(spec: AppSpec, taskId: string, ports: readonly TaskPort[]): Partial<mesos.ContainerInfo> {
   const { docker } = spec.container ?? {};
   if (docker === undefined) return {};
   const [network] = spec.networks;

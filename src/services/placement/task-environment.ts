@@ -7,7 +7,7 @@ import type { AppSpec } from '../spec/app-spec.js';
 import { PORT_VARIABLES_LABEL } from '../spec/app-traits.js';
 import type { TaskPort } from './task-ports.js';
 
-export interface NamedTask {
+export interface TaskEnvironmentInput {
   readonly spec: AppSpec;
   readonly version: string;
   readonly taskId: string;
@@ -30,7 +30,7 @@ interface Common {
 
 const commons = new WeakMap<AppSpec, Common>();
 
-export function environmentOf(task: NamedTask): mesos.Environment {
+export function environmentOf(task: TaskEnvironmentInput): mesos.Environment {
   const { extraEnv, host, ports, spec, taskId } = task;
   const variables = commonOf(task).filter(
     ({ name }) => extraEnv?.[name] === undefined || Object.hasOwn(spec.env, name),
@@ -45,7 +45,7 @@ export function environmentOf(task: NamedTask): mesos.Environment {
   return { variables };
 }
 
-function commonOf({ enforcesRole = false, spec, version }: NamedTask): readonly mesos.Environment_Variable[] {
+function commonOf({ enforcesRole = false, spec, version }: TaskEnvironmentInput): readonly mesos.Environment_Variable[] {
   const known = commons.get(spec);
   if (known?.version === version && known.enforcesRole === enforcesRole) return known.variables;
   const about = Object.entries(aboutApp(spec, version, enforcesRole)).filter(

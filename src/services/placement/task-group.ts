@@ -3,9 +3,9 @@
  * network, ports, persistent volumes and sandbox. Each task is built like an app's task and then adjusted for the pod.
  */
 import { present } from '../../base/assert.js';
-import { OfferRoom } from '../../client/offer-room.js';
+import { RemainingOffer } from '../../client/offer-room.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { containerTaskIdOf, executorIdOf, parseTaskId, type TaskName } from '../core/instance-id.js';
+import { containerTaskIdOf, executorIdOf, parseTaskId, type ParsedTaskId } from '../core/instance-id.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { isOnHostNetwork, withMinimumCpus } from '../spec/app-traits.js';
 import { containerAsApp, hostPortsOf, transportOf } from '../spec/pod-as-app.js';
@@ -15,37 +15,37 @@ import { isVolume } from './reserved-resources.js';
 import { checkCommandOf } from './task-checks.js';
 import { containerOf, labelsOf } from './task-container.js';
 import { asDouble, labelVariables, valuesOf } from './task-environment.js';
-import { type TaskOrder, taskInfo } from './task-info.js';
+import { type TaskBuildInput, taskInfo } from './task-info.js';
 import { type TaskPort, taskPortsOf } from './task-ports.js';
 
 const MILLI = 1000;
 
 interface Group {
-  readonly order: TaskOrder;
+  readonly order: TaskBuildInput;
   readonly pod: PodSpec;
-  readonly name: TaskName;
+  readonly name: ParsedTaskId;
   /** The ports of all containers. */
   readonly ports: readonly TaskPort[];
   /** The instance's resources that are not yet assigned to a task or the executor. */
-  readonly room: OfferRoom;
+  readonly room: RemainingOffer;
 }
 
 /** Builds an app's task or a pod's task group. */
-export function tasksOf(order: TaskOrder): Pick<PlacedTask, 'group' | 'task'> {
+export function tasksOf(order: TaskBuildInput): Pick<PlacedTask, 'group' | 'task'> {
   const { pod } = order.demand.spec;
   const group = pod && taskGroup(order, pod);
   return { group, task: group?.task_group.tasks?.[0] ?? taskInfo(order) };
 }
 
 /** Builds a pod's LAUNCH_GROUP. `order.resources` covers the whole pod. */
-export function taskGroup(order: TaskOrder, pod: PodSpec): mesos.Offer_Operation_LaunchGroup {
+export function taskGroup(order: TaskBuildInput, pod: PodSpec): mesos.Offer_Operation_LaunchGroup {
   const { demand, place, random, resources, waiting } = order;
   const group: Group = {
     order,
     pod,
     name: present(parseTaskId(waiting.taskId), 'a pod waits as an app does'),
     ports: taskPortsOf(demand.spec, place.ports, random),
-    room: new OfferRoom(resources),
+    room: new RemainingOffer(resources),
   };
   return { executor: executorOf(group), task_group: { tasks: pod.containers.map((own) => memberOf(group, own)) } };
 }
@@ -99,7 +99,7 @@ function withEndpointProtocols(discovery: mesos.DiscoveryInfo, { endpoints }: Po
   return { ...discovery, ports: { ports } };
 }
 
-function take(room: OfferRoom, { cpus, disk, gpus, mem }: PodResources): mesos.Resource[] {
+function take(room: RemainingOffer, { cpus, disk, gpus, mem }: PodResources): mesos.Resource[] {
   const milli = (amount: number) => Math.round(amount * MILLI);
   const amounts = { cpus: milli(cpus), mem: milli(mem), disk: milli(disk), gpus: milli(gpus) };
   return present(room.takeScalars(amounts), 'the whole is the sum of its parts');

@@ -3,7 +3,7 @@ import { dockerSemanticsLabels } from '../../wire/docker-semantics.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { hasDockerSemantics, ROOT_USER } from '../spec/image-semantics.js';
-import { type ContainerSupport, mayUseEngine } from './engine-needs.js';
+import { type ContainerSupport, mayUseDockerEngine } from './engine-needs.js';
 
 interface ImageLaunch {
   readonly usesEngine: boolean;
@@ -14,7 +14,7 @@ interface ImageLaunch {
 
 export function imageLaunchOf(spec: AppSpec, agent: ContainerSupport, isJob: boolean): ImageLaunch {
   const { healthChecks, hostUser, user } = spec;
-  const usesEngine = agent.hasEngine === true && mayUseEngine(spec);
+  const usesEngine = agent.hasEngine === true && mayUseDockerEngine(spec);
   if (!hasDockerSemantics(spec)) return { usesEngine, hostUser: user, labels: [] };
   // Such an agent ignores the image's USER and would run the program itself as root.
   if (agent.lacksDockerSemantics === true && hostUser === ROOT_USER)

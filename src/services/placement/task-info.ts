@@ -1,22 +1,22 @@
 /** Builds an instance's TaskInfo, including the discovery information for load balancers and DNS. */
 import type { Random } from '../../base/random.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import type { Place } from '../core/model.js';
+import type { InstancePlacement } from '../core/model.js';
 import { taskNameOf } from '../spec/app-id.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { graceSecondsOf, isOnHostNetwork } from '../spec/app-traits.js';
 import type { ContainerSupport } from './engine-needs.js';
-import type { Demand, WaitingTask } from './placement.js';
+import type { PlacementDemand, WaitingTask } from './placement.js';
 import { agentCheckOf, agentHealthCheckOf } from './task-checks.js';
 import { containerOf, labelsOf } from './task-container.js';
 import { environmentOf } from './task-environment.js';
 import { imageLaunchOf } from './task-image.js';
 import { type TaskPort, taskPortsOf } from './task-ports.js';
 
-export interface TaskOrder extends ContainerSupport {
-  readonly demand: Pick<Demand, 'spec' | 'version' | 'enforcesRole'>;
+export interface TaskBuildInput extends ContainerSupport {
+  readonly demand: Pick<PlacementDemand, 'spec' | 'version' | 'enforcesRole'>;
   readonly waiting: Pick<WaitingTask, 'taskId' | 'extraEnv' | 'extraLabels'>;
-  readonly place: Pick<Place, 'agentId' | 'host' | 'ports'>;
+  readonly place: Pick<InstancePlacement, 'agentId' | 'host' | 'ports'>;
   readonly resources: mesos.Resource[];
   readonly random: Random;
 }
@@ -25,7 +25,7 @@ const NS_PER_S = 1e9;
 /** Marathon's name for the built-in command executor. */
 const COMMAND_EXECUTOR = '//cmd';
 
-export function taskInfo(order: TaskOrder): mesos.TaskInfo {
+export function taskInfo(order: TaskBuildInput): mesos.TaskInfo {
   const { demand, place, random, resources, waiting } = order;
   const { enforcesRole, spec, version } = demand;
   const { extraEnv, taskId } = waiting;

@@ -1,9 +1,9 @@
 /** A binary-heap priority queue whose items can be set aside for one offer and restored for the next. */
-export interface Turn<Self> {
+export interface Prioritized<Self> {
   isBefore(other: Self): boolean;
 }
 
-export class TurnQueue<Item extends Turn<Item>> {
+export class PriorityQueue<Item extends Prioritized<Item>> {
   readonly #heap: Item[] = [];
   readonly #aside: Item[] = [];
 
@@ -29,16 +29,16 @@ export class TurnQueue<Item extends Turn<Item>> {
   }
 
   add(item: Item): void {
-    this.#rise(item, this.#heap.length);
+    this.#siftUp(item, this.#heap.length);
   }
 
   /** Restores heap order after an item's priority has increased. Ignores items that are not in the heap. */
   raise(item: Item): void {
     const at = this.#heap.indexOf(item);
-    if (at >= 0) this.#rise(item, at);
+    if (at >= 0) this.#siftUp(item, at);
   }
 
-  #rise(item: Item, from: number): void {
+  #siftUp(item: Item, from: number): void {
     const heap = this.#heap;
     let at = from;
     while (at > 0) {

@@ -11,9 +11,9 @@ import type * as maintenance from '../../wire/gen/maintenance.js';
 import type * as extension from '../../wire/gen/mesoctl-api.js';
 import { int64ToNumber } from '../../wire/int64.js';
 import { machineKey } from '../../wire/machine-key.js';
-import type { AgentFacts, ServicesEvent } from '../core/protocol.js';
+import type { SchedulerAgent, ServicesEvent } from '../core/protocol.js';
 
-export interface AgentsOptions {
+export interface AgentWatcherOptions {
   readonly operator: Pick<OperatorClient, 'call' | 'watchInBatches'>;
   readonly logger: Logger;
   readonly signal: AbortSignal;
@@ -21,30 +21,30 @@ export interface AgentsOptions {
 }
 
 /** Agent states in which an operator wants no new tasks placed there. */
-const LEFT_ALONE: ReadonlySet<extension.Agent_State> = new Set(['DRAINING', 'DRAINED', 'DEACTIVATED']);
+const UNSCHEDULABLE_STATES: ReadonlySet<extension.Agent_State> = new Set(['DRAINING', 'DRAINED', 'DEACTIVATED']);
 const AWAY: ReadonlySet<extension.Agent_State> = new Set(['DISCONNECTED', 'UNREACHABLE', 'RECOVERED']);
 const SCHEDULE_INTERVAL_MS = 15_000;
 
 interface Known {
   readonly agent: extension.Agent;
-  readonly facts: AgentFacts;
+  readonly facts: SchedulerAgent;
 }
 
-export class Agents {
-  readonly #options: AgentsOptions;
+export class AgentWatcher {
+  readonly #options: AgentWatcherOptions;
   readonly #known = new Map<string, Known>();
   /** Start of the next maintenance window by machine, in Unix ms. */
   #windows: ReadonlyMap<string, number> = new Map();
   /** The agents received so far in an incomplete snapshot. */
-  #picture: extension.Agent[] | undefined;
+  #snapshot: extension.Agent[] | undefined;
 
-  constructor(options: AgentsOptions) {
+  constructor(options: AgentWatcherOptions) {
     this.#options = options;
   }
 
   /** Runs until the signal aborts. Rejects if the masters deny access to the agents. */
   async run(): Promise<void> {
-    await Promise.race([this.#follow(), this.#askForMaintenance()]);
+    await Promise.race([this.#follow(), this.#pollMaintenance()]);
   }
 
   ipOf(agentId: string): string | undefined {
@@ -57,11 +57,11 @@ export class Agents {
       for (const event of events) {
         if (event.type === 'DISCONNECTED')
           logger.debug({ reason: messageOf(event.error) }, 'the stream of agents is interrupted');
-        else this.#take(event);
+        else this.#handleEvent(event);
       }
   }
 
-  async #askForMaintenance(): Promise<void> {
+  async #pollMaintenance(): Promise<void> {
     const { logger, operator, signal } = this.#options;
     while (!signal.aborted) {
       try {
@@ -83,24 +83,24 @@ export class Agents {
     const changed = [...this.#known.values()].filter(
       ({ agent, facts }) => this.#unavailableAt(agent) !== facts.unavailableAt,
     );
-    if (changed.length > 0) this.#tell(changed.map(({ agent }) => agent));
+    if (changed.length > 0) this.#postAgents(changed.map(({ agent }) => agent));
   }
 
-  #take(event: extension.Event): void {
+  #handleEvent(event: extension.Event): void {
     switch (event.type) {
       case 'SUBSCRIBED':
-        this.#picture = [];
+        this.#snapshot = [];
         return;
       case 'SNAPSHOT':
-        this.#picture?.push(...(event.snapshot?.agents ?? []));
+        this.#snapshot?.push(...(event.snapshot?.agents ?? []));
         return;
       case 'SNAPSHOT_END':
         this.#known.clear();
-        this.#tell(this.#picture ?? [], true);
-        this.#picture = undefined;
+        this.#postAgents(this.#snapshot ?? [], true);
+        this.#snapshot = undefined;
         return;
       case 'AGENTS_UPDATED':
-        this.#tell(event.agents_updated?.agents ?? []);
+        this.#postAgents(event.agents_updated?.agents ?? []);
         return;
       case 'AGENT_REMOVED': {
         const id = event.agent_removed?.agent_id.value;
@@ -113,21 +113,21 @@ export class Agents {
     }
   }
 
-  #tell(agents: readonly extension.Agent[], isWhole = false): void {
+  #postAgents(agents: readonly extension.Agent[], isWhole = false): void {
     const changed = agents.map((agent) => {
-      const facts = this.#factsOf(agent);
+      const facts = this.#schedulerAgentOf(agent);
       this.#known.set(facts.id, { agent, facts });
       return facts;
     });
     this.#options.post({ kind: 'agents', changed, gone: [], isWhole });
   }
 
-  #factsOf(agent: extension.Agent): AgentFacts {
+  #schedulerAgentOf(agent: extension.Agent): SchedulerAgent {
     const { agent_id, attributes = [], containerizers = [], domain, hostname, ip = '', state } = agent;
     return {
       id: agent_id.value,
       host: hostname ?? ip,
-      isDraining: LEFT_ALONE.has(state),
+      isDraining: UNSCHEDULABLE_STATES.has(state),
       isAway: AWAY.has(state) || undefined,
       unavailableAt: this.#unavailableAt(agent),
       attributes,

@@ -5,20 +5,20 @@
  */
 import { MesoError } from '../../base/error.js';
 import type { ChangeNote } from '../core/model.js';
-import type { Answer, Change, ServicesEvent, Told } from '../core/protocol.js';
+import type { AppChangeResult, ServicesChange, ServicesEvent, PublishedEvent } from '../core/protocol.js';
 import type { ServicesView } from '../core/view.js';
-import type { JobAnswer, JobChange, JobsView } from '../jobs/protocol.js';
+import type { JobChangeResult, JobChange, JobsView } from '../jobs/protocol.js';
 import { costOfChange, costOfJobChange } from '../store/change-cost.js';
 import { isStorable } from '../store/kept-records.js';
 import type { Receipt } from '../store/receipts.js';
-import type { Cost } from '../store/store-space.js';
+import type { StoreCost } from '../store/store-space.js';
 import type { KeyChanges } from '../store/value-parts.js';
 import type { AnswerEffect } from './event-loop.js';
-import { whyNotListed } from './listed-roles.js';
-import type { OnAccepted, Services } from './services.js';
+import { validateWhitelistedRole } from './listed-roles.js';
+import type { OnAccepted, ActiveScheduler } from './services.js';
 import type { TermStore } from './term-store.js';
 
-export interface DeskOptions {
+export interface RequestDispatcherOptions {
   readonly machine: { readonly view: ServicesView; readonly jobs: JobsView };
   /** Undefined for a core whose records are not stored. */
   readonly store?: Pick<TermStore, 'addReceipt' | 'findReceipt' | 'space' | 'whenDurable'> | undefined;
@@ -29,14 +29,14 @@ export interface DeskOptions {
 
 interface Waiting {
   readonly onAccepted: OnAccepted | undefined;
-  resolve(answer: Answer | JobAnswer): void;
+  resolve(answer: AppChangeResult | JobChangeResult): void;
   reject(error: MesoError): void;
 }
 
 /** Maximum number of pending requests. More would only queue behind the store. */
 const MAX_WAITING = 10_000;
 /** The answers after which nothing has changed. */
-const UNCHANGED: ReadonlySet<(Answer | JobAnswer)['type']> = new Set([
+const UNCHANGED: ReadonlySet<(AppChangeResult | JobChangeResult)['type']> = new Set([
   'planned',
   'stale',
   'locked',
@@ -45,14 +45,14 @@ const UNCHANGED: ReadonlySet<(Answer | JobAnswer)['type']> = new Set([
 ] as const);
 const TOO_LARGE = 'is too large to be kept: 256 KiB as packed JSON is the most';
 
-export class Desk implements Services {
-  readonly #options: DeskOptions;
+export class RequestDispatcher implements ActiveScheduler {
+  readonly #options: RequestDispatcherOptions;
   readonly #waiting = new Map<number, Waiting>();
-  readonly #listeners = new Set<(event: Told) => void>();
+  readonly #listeners = new Set<(event: PublishedEvent) => void>();
   #lastId = 0;
   #isClosed = false;
 
-  constructor(options: DeskOptions) {
+  constructor(options: RequestDispatcherOptions) {
     this.#options = options;
   }
 
@@ -64,28 +64,28 @@ export class Desk implements Services {
     return this.#options.machine.jobs;
   }
 
-  async ask(change: Change, by: ChangeNote, onAccepted?: OnAccepted): Promise<Answer> {
+  async ask(change: ServicesChange, by: ChangeNote, onAccepted?: OnAccepted): Promise<AppChangeResult> {
     const tooLarge = change.type === 'apps' ? change.apps.find(({ spec }) => !isStorable({ spec, by })) : undefined;
     if (tooLarge !== undefined) return { type: 'refused', status: 422, message: `${tooLarge.id} ${TOO_LARGE}` };
     const listed = this.#options.listedRoles();
     for (const { id, spec } of change.type === 'apps' ? change.apps : []) {
-      const message = whyNotListed(listed, id, spec?.role, this.view.apps.get(id)?.spec.role);
+      const message = validateWhitelistedRole(listed, id, spec?.role, this.view.apps.get(id)?.spec.role);
       if (message !== undefined) return { type: 'refused', status: 422, message };
     }
     const cost = costOfChange(change, this.view);
-    return (await this.#submit(cost, (id) => ({ kind: 'request', id, change, by }), onAccepted)) as Answer;
+    return (await this.#submit(cost, (id) => ({ kind: 'request', id, change, by }), onAccepted)) as AppChangeResult;
   }
 
-  async askJobs(change: JobChange, onAccepted?: OnAccepted): Promise<JobAnswer> {
+  async askJobs(change: JobChange, onAccepted?: OnAccepted): Promise<JobChangeResult> {
     if (change.type === 'put-job') {
       const { id, run } = change.spec;
       const message = isStorable(change.spec)
-        ? whyNotListed(this.#options.listedRoles(), id, run.role, this.jobs.jobs.get(id)?.spec.run.role)
+        ? validateWhitelistedRole(this.#options.listedRoles(), id, run.role, this.jobs.jobs.get(id)?.spec.run.role)
         : `${id} ${TOO_LARGE}`;
       if (message !== undefined) return { type: 'refused', status: 422, message };
     }
     const cost = costOfJobChange(change, this.jobs);
-    return (await this.#submit(cost, (id) => ({ kind: 'job-request', id, change }), onAccepted)) as JobAnswer;
+    return (await this.#submit(cost, (id) => ({ kind: 'job-request', id, change }), onAccepted)) as JobChangeResult;
   }
 
   whenDurable(): Promise<boolean> {
@@ -96,7 +96,7 @@ export class Desk implements Services {
     return this.#options.store?.findReceipt(key);
   }
 
-  onTold(listener: (event: Told) => void): () => void {
+  onPublished(listener: (event: PublishedEvent) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
@@ -112,7 +112,7 @@ export class Desk implements Services {
       ?.then((receipt) => (receipt && this.#options.store?.addReceipt(receipt)) ?? new Map());
   }
 
-  tell(event: Told): void {
+  tell(event: PublishedEvent): void {
     for (const listener of [...this.#listeners]) listener(event);
   }
 
@@ -124,10 +124,10 @@ export class Desk implements Services {
   }
 
   async #submit(
-    cost: Cost,
+    cost: StoreCost,
     eventOf: (id: number) => ServicesEvent,
     onAccepted: OnAccepted | undefined,
-  ): Promise<Answer | JobAnswer> {
+  ): Promise<AppChangeResult | JobChangeResult> {
     if (this.#isClosed) throw termEnded();
     if (this.#waiting.size >= MAX_WAITING)
       throw new MesoError('OVERLOADED', 'too many changes of services are waiting: try again soon');

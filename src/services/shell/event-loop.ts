@@ -9,7 +9,7 @@ import type { Clock } from '../../base/clock.js';
 import type { Core } from '../../base/core.js';
 import { CoreLoop } from '../../base/system/core-loop.js';
 import type { ServicesEffect, ServicesEvent } from '../core/protocol.js';
-import type { KeptRecords, RecordChange } from '../store/kept-records.js';
+import type { RecordCodec, RecordChange } from '../store/kept-records.js';
 import type { KeyChanges } from '../store/value-parts.js';
 import type { StoreWriter } from './store-writer.js';
 
@@ -20,7 +20,7 @@ export type ShellEffect = Exclude<ServicesEffect, RecordChange | AnswerEffect>;
 export interface EventLoopOptions {
   readonly core: Core<ServicesEvent, ServicesEffect>;
   readonly clock: Clock;
-  readonly records: KeptRecords;
+  readonly records: RecordCodec;
   readonly writer: StoreWriter;
   /** Hands over the answer to a request. Returns further changes to write atomically with this step, if there are any. */
   answer(effect: AnswerEffect): Promise<KeyChanges> | undefined;

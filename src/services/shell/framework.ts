@@ -17,9 +17,9 @@ import { sameList } from '../../offers/resources/resource-value.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { ServicesEvent } from '../core/protocol.js';
 import type { ShellEffect } from './event-loop.js';
-import { askListedRoles } from './listed-roles.js';
+import { fetchRoleWhitelist } from './listed-roles.js';
 
-export interface FrameworkOptions {
+export interface FrameworkConnectionOptions {
   /** Addresses, credentials and lease for the connection to the masters. */
   readonly client: Pick<SchedulerClientOptions, 'access' | 'lease' | 'masters'>;
   readonly operator: Pick<OperatorClient, 'call' | 'callExtension' | 'getFrameworks'>;
@@ -67,8 +67,8 @@ const MAX_ATTEMPTS = 60;
 /** For how long the resources of a failed ACCEPT are not offered again. */
 const REFUSE_SECONDS = 1;
 
-export class Framework {
-  readonly #options: FrameworkOptions;
+export class FrameworkConnection {
+  readonly #options: FrameworkConnectionOptions;
   /** The framework id, from an earlier term or confirmed by the masters. */
   #id: string | undefined;
   /** The authenticated principal, which the masters assign to the framework. */
@@ -79,11 +79,11 @@ export class Framework {
   readonly #suppressed = new Set<string>();
   #client: SchedulerClient | undefined;
   /** The value of `#roles` when it was last sent to the masters. */
-  #toldRoles: readonly string[] = [];
+  #sentRoles: readonly string[] = [];
   /** Counts connections and disconnections. Each one voids all offers. */
   #connection = 0;
 
-  constructor(options: FrameworkOptions) {
+  constructor(options: FrameworkConnectionOptions) {
     this.#options = options;
   }
 
@@ -93,9 +93,9 @@ export class Framework {
   }
 
   /** Fetches the masters' `--roles`. Call it before `run`. It retries, and rejects only if the signal aborts. */
-  async learnRoles(): Promise<void> {
+  async fetchRoles(): Promise<void> {
     const { operator, signal } = this.#options;
-    this.#listed = await this.#insist(() => askListedRoles(operator, signal));
+    this.#listed = await this.#retryUntilSuccess(() => fetchRoleWhitelist(operator, signal));
   }
 
   /**
@@ -126,7 +126,7 @@ export class Framework {
   perform(effect: FrameworkEffect): void {
     if (effect.kind === 'roles') {
       this.#roles = effect.roles;
-      if (this.#client?.isSubscribed === true) this.#tellRoles(this.#client);
+      if (this.#client?.isSubscribed === true) this.#sendRoles(this.#client);
       return;
     }
     if (effect.kind === 'suppress') for (const role of effect.roles) this.#suppressed.add(role);
@@ -171,7 +171,7 @@ export class Framework {
 
   #open(id: string): SchedulerClient {
     const { client, signal } = this.#options;
-    this.#toldRoles = this.#roles;
+    this.#sentRoles = this.#roles;
     this.#client = new SchedulerClient({
       ...client,
       framework: { ...this.#info(), id: { value: id } },
@@ -201,36 +201,36 @@ export class Framework {
 
   async #follow(client: SchedulerClient): Promise<void> {
     try {
-      for await (const event of client.events()) this.#take(event, client);
+      for await (const event of client.events()) this.#handleEvent(event, client);
     } finally {
       client.close();
     }
   }
 
-  #take(event: SchedulerEvent, client: SchedulerClient): void {
+  #handleEvent(event: SchedulerEvent, client: SchedulerClient): void {
     const { logger, post } = this.#options;
     if (event.type === 'DISCONNECTED')
       logger.info(
         { reason: event.error.message, retryInMs: event.retryInMs },
         'services are not connected with a master',
       );
-    const told = eventOf(event);
-    if (told === undefined) return;
-    if (told.kind === 'connected' || told.kind === 'disconnected') this.#connection += 1;
-    post(told.kind === 'connected' ? { ...told, principal: this.#principal } : told);
-    if (told.kind !== 'connected') return;
-    this.#id = told.frameworkId;
-    logger.info({ frameworkId: told.frameworkId }, 'services are connected with the masters');
-    if (!sameList(this.#roles, this.#toldRoles)) this.#tellRoles(client);
+    const coreEvent = eventOf(event);
+    if (coreEvent === undefined) return;
+    if (coreEvent.kind === 'connected' || coreEvent.kind === 'disconnected') this.#connection += 1;
+    post(coreEvent.kind === 'connected' ? { ...coreEvent, principal: this.#principal } : coreEvent);
+    if (coreEvent.kind !== 'connected') return;
+    this.#id = coreEvent.frameworkId;
+    logger.info({ frameworkId: coreEvent.frameworkId }, 'services are connected with the masters');
+    if (!sameList(this.#roles, this.#sentRoles)) this.#sendRoles(client);
     this.#send('flags', this.#followRoles(client));
   }
 
   /** Refetches `--roles` after connecting, because a restarted or new leader may have a different list. */
   async #followRoles(client: SchedulerClient): Promise<void> {
     const before = this.#listed;
-    await this.learnRoles();
+    await this.fetchRoles();
     const isAffected = this.#roles.some((role) => before?.has(role) !== this.#listed?.has(role));
-    if (isAffected && client.isSubscribed) this.#tellRoles(client);
+    if (isAffected && client.isSubscribed) this.#sendRoles(client);
   }
 
   async #accept(
@@ -251,8 +251,8 @@ export class Framework {
     }
   }
 
-  #tellRoles(client: SchedulerClient): void {
-    this.#toldRoles = this.#roles;
+  #sendRoles(client: SchedulerClient): void {
+    this.#sentRoles = this.#roles;
     const suppressed_roles = this.#suppressedRoles();
     this.#send('roles', client.updateFramework({ framework_info: this.#info(), suppressed_roles }));
   }
@@ -274,12 +274,12 @@ export class Framework {
 
   async #whoAmI(): Promise<string | undefined> {
     const { operator, signal } = this.#options;
-    const { whoami } = await this.#insist(() => operator.callExtension({ type: 'WHOAMI' }, { signal }));
+    const { whoami } = await this.#retryUntilSuccess(() => operator.callExtension({ type: 'WHOAMI' }, { signal }));
     return whoami?.principal;
   }
 
   /** Retries a request until it succeeds or the signal aborts. */
-  async #insist<T>(ask: () => Promise<T>): Promise<T> {
+  async #retryUntilSuccess<T>(ask: () => Promise<T>): Promise<T> {
     const { signal } = this.#options;
     for (;;) {
       try {

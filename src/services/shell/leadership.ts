@@ -30,7 +30,7 @@ export interface LeadershipOptions {
 const NAME = 'scheduler';
 const TTL_MS = 5_000;
 /** Polling interval for the current lease holder. */
-const LOOK_INTERVAL_MS = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 const BACK_OFF = { firstMs: 250, maxMs: 10_000 };
 
 export class Leadership {
@@ -53,18 +53,18 @@ export class Leadership {
   /** Competes for the lease until the signal aborts. Rejects only on an internal error. */
   async run(): Promise<void> {
     const watching = this.#watchHolder();
-    await this.#takeTurns();
+    await this.#campaign();
     await watching;
   }
 
-  async #takeTurns(): Promise<void> {
+  async #campaign(): Promise<void> {
     const { delayMs, logger, signal } = this.#options;
     const backOff = new BackOff(BACK_OFF, systemRandom);
     await pause(delayMs, signal);
     while (!signal.aborted) {
       let beganMs = Number.POSITIVE_INFINITY;
       try {
-        const lease = await this.#take();
+        const lease = await this.#acquireLease();
         beganMs = systemClock.now().monotonicMs;
         await this.#lead(lease);
       } catch (error) {
@@ -80,7 +80,7 @@ export class Leadership {
     }
   }
 
-  #take(): Promise<Lease> {
+  #acquireLease(): Promise<Lease> {
     const { address, holder, signal, store } = this.#options;
     return store.lease(NAME, { ttlMs: TTL_MS, value: formatAddress(address), holder, signal });
   }
@@ -108,7 +108,7 @@ export class Leadership {
         } catch {
           // The last known holder stays in use during a short election.
         }
-      await pause(LOOK_INTERVAL_MS, signal);
+      await pause(POLL_INTERVAL_MS, signal);
     }
   }
 }

@@ -8,7 +8,7 @@ import type { OperatorClient } from '../../client/operator-client.js';
 import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
 
 /** Fetches `--roles`. Returns undefined if it is unset or access is denied. Rejects if no master responds. */
-export async function askListedRoles(
+export async function fetchRoleWhitelist(
   operator: Pick<OperatorClient, 'call'>,
   signal: AbortSignal,
 ): Promise<ReadonlySet<string> | undefined> {
@@ -27,7 +27,7 @@ export async function askListedRoles(
  * Returns an error if `role` is not whitelisted. An app's current role is always allowed, so it can still be changed
  * and scaled down.
  */
-export function whyNotListed(
+export function validateWhitelistedRole(
   listed: ReadonlySet<string> | undefined,
   id: string,
   role: string | undefined,

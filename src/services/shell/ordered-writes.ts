@@ -8,12 +8,12 @@ import { pause } from '../../client/back-off.js';
 import type { Lease, StoreChange, StoreClient, StoreEntry } from '../../client/store.js';
 
 /** The sequence key. Every write updates it, and its value identifies the latest write. */
-export const TURN_KEY = 'turn';
-/** Ends the value of `TURN_KEY` while a staged step is committed and not fully applied (store/staged-steps.ts). */
+export const WRITE_SEQUENCE_KEY = 'turn';
+/** Ends the value of `WRITE_SEQUENCE_KEY` while a staged step is committed and not fully applied (store/staged-steps.ts). */
 const COMMITTED = ' committed';
 const RETRY_MS = 250;
 /** Transient errors that are retried: elections, lost connections and overload. */
-const PASSING: ReadonlySet<MesoErrorCode> = new Set([
+const TRANSIENT_ERRORS: ReadonlySet<MesoErrorCode> = new Set([
   'NO_MASTER',
   'NO_LEADER',
   'NOT_LEADER',
@@ -26,11 +26,11 @@ const PASSING: ReadonlySet<MesoErrorCode> = new Set([
 export interface OrderedWritesOptions {
   readonly store: Pick<StoreClient, 'read' | 'write'>;
   readonly lease: Lease;
-  /** Revision of `TURN_KEY` at the start of the term; 0 if the key does not exist. */
+  /** Revision of `WRITE_SEQUENCE_KEY` at the start of the term; 0 if the key does not exist. */
   readonly turn: number;
 }
 
-interface Turn extends StoreChange {
+interface SequenceChange extends StoreChange {
   readonly value: Uint8Array;
 }
 
@@ -55,14 +55,14 @@ export class OrderedWrites {
   async write(changes: readonly StoreChange[], leavesCommittedStep = false): Promise<void> {
     const { lease } = this.#options;
     const value = Buffer.from(`${lease.id} ${++this.#count}${leavesCommittedStep ? COMMITTED : ''}`);
-    const turn: Turn = { key: TURN_KEY, value, ifRevision: this.#revision };
+    const turn: SequenceChange = { key: WRITE_SEQUENCE_KEY, value, ifRevision: this.#revision };
     for (let isRepeated = false; !this.#isStopped; isRepeated = true) {
       try {
         this.#revision = await this.#attempt(turn, changes, isRepeated);
         return;
       } catch (error) {
         lease.lost.throwIfAborted();
-        if (!(error instanceof MesoError) || !PASSING.has(error.code)) throw error;
+        if (!(error instanceof MesoError) || !TRANSIENT_ERRORS.has(error.code)) throw error;
         await pause(RETRY_MS, lease.lost);
       }
     }
@@ -72,14 +72,14 @@ export class OrderedWrites {
     this.#isStopped = true;
   }
 
-  async #attempt(turn: Turn, changes: readonly StoreChange[], isRepeated: boolean): Promise<number> {
+  async #attempt(turn: SequenceChange, changes: readonly StoreChange[], isRepeated: boolean): Promise<number> {
     const { lease, store } = this.#options;
     try {
       return await store.write([turn, ...changes], { lease });
     } catch (error) {
       if (!isRepeated || !(error instanceof MesoError) || error.code !== 'REFUSED') throw error;
       // An earlier attempt may have succeeded.
-      const [last] = await store.read([TURN_KEY]);
+      const [last] = await store.read([WRITE_SEQUENCE_KEY]);
       if (last === undefined || Buffer.compare(last.value, turn.value) !== 0) throw error;
       return last.revision;
     }

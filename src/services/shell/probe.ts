@@ -2,21 +2,21 @@
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { messageOf } from '../../base/error.js';
-import { timerDelay } from '../../base/timer-delay.js';
+import { clampTimerDelay } from '../../base/timer-delay.js';
 import { formatAddress } from '../../net/address.js';
 import { dial, encryptUnverified, requestOver } from '../../net/dial.js';
 import { isOwnIp } from '../../net/ip.js';
 import type { ProbeResult, ProbeTarget } from '../core/protocol.js';
 import type { ReadinessCheck } from '../spec/app-spec.js';
 
-export type Finding = Pick<ProbeResult, 'isGood' | 'cause' | 'status' | 'contentType' | 'body'>;
+export type ProbeResponse = Pick<ProbeResult, 'isGood' | 'cause' | 'status' | 'contentType' | 'body'>;
 
 type Check = ProbeTarget['checks'][number];
 
 /** Maximum size of the response body that is retained for display. */
 const MAX_BODY_BYTES = 16 * 1024;
 /** How long to drain the rest of a response. A server would treat an early close as an error. */
-const REST_MS = 1_000;
+const DRAIN_MS = 1_000;
 
 /**
  * Returns why this process must not run the check, or undefined if it may. All agents use the same addresses for their bridges, so on any machine
@@ -32,12 +32,12 @@ export async function probe(
   { check, host, how, port }: Check,
   signal: AbortSignal,
   agentIp?: string,
-): Promise<Finding> {
+): Promise<ProbeResponse> {
   let socket = dial({ host, port });
   const timeoutMs = how.timeoutSeconds * 1_000;
   const timer = setTimeout(
     () => socket.destroy(new Error(`no answer within ${how.timeoutSeconds} s`)),
-    timerDelay(timeoutMs),
+    clampTimerDelay(timeoutMs),
   );
   const onAbort = () => socket.destroy(signal.reason as Error);
   signal.addEventListener('abort', onAbort, { once: true });
@@ -50,9 +50,9 @@ export async function probe(
     });
     if (how.protocol === 'TCP') return { isGood: true };
     const path = how.path ?? '/';
-    const answer = await ask(socket, { path, host: formatAddress({ host, port }), isSecure: how.protocol === 'HTTPS' });
-    const found = check === 'readiness' ? await readinessIn(answer, how as ReadinessCheck) : healthIn(answer);
-    answer.resume();
+    const httpResponse = await sendGet(socket, { path, host: formatAddress({ host, port }), isSecure: how.protocol === 'HTTPS' });
+    const found = check === 'readiness' ? await readinessIn(httpResponse, how as ReadinessCheck) : healthIn(httpResponse);
+    httpResponse.resume();
     return found;
   } catch (error) {
     return { isGood: false, cause: messageOf(error) };
@@ -65,7 +65,7 @@ export async function probe(
 }
 
 function endSoon(socket: Socket): void {
-  const timer = setTimeout(() => socket.destroy(), REST_MS).unref();
+  const timer = setTimeout(() => socket.destroy(), DRAIN_MS).unref();
   socket.once('close', () => clearTimeout(timer));
 }
 
@@ -78,14 +78,14 @@ function connected(socket: Socket): Promise<void> {
   });
 }
 
-interface Question {
+interface ProbeRequest {
   readonly path: string;
   readonly host: string;
   readonly isSecure: boolean;
 }
 
 /** Sends the GET request. The task's TLS certificate is not verified. */
-function ask(socket: Socket, { host, isSecure, path }: Question): Promise<IncomingMessage> {
+function sendGet(socket: Socket, { host, isSecure, path }: ProbeRequest): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const over = isSecure ? encryptUnverified(socket).on('error', reject) : socket;
     const request = requestOver(over, {
@@ -98,22 +98,22 @@ function ask(socket: Socket, { host, isSecure, path }: Question): Promise<Incomi
   });
 }
 
-function healthIn({ statusCode = 0 }: IncomingMessage): Finding {
+function healthIn({ statusCode = 0 }: IncomingMessage): ProbeResponse {
   const isGood = statusCode >= 200 && statusCode < 400;
   return isGood ? { isGood, status: statusCode } : { isGood, status: statusCode, cause: `status ${statusCode}` };
 }
 
-async function readinessIn(answer: IncomingMessage, how: ReadinessCheck): Promise<Finding> {
-  const { headers, statusCode = 0 } = answer;
+async function readinessIn(httpResponse: IncomingMessage, how: ReadinessCheck): Promise<ProbeResponse> {
+  const { headers, statusCode = 0 } = httpResponse;
   const isGood = how.httpStatusCodesForReady.includes(statusCode);
   const found = { isGood, status: statusCode, contentType: headers['content-type'] };
-  return how.preserveLastResponse ? { ...found, body: await beginningOf(answer) } : found;
+  return how.preserveLastResponse ? { ...found, body: await beginningOf(httpResponse) } : found;
 }
 
-async function beginningOf(answer: IncomingMessage): Promise<string> {
+async function beginningOf(httpResponse: IncomingMessage): Promise<string> {
   const chunks: Buffer[] = [];
   let size = 0;
-  for await (const chunk of answer as AsyncIterable<Buffer>) {
+  for await (const chunk of httpResponse as AsyncIterable<Buffer>) {
     chunks.push(chunk);
     size += chunk.length;
     if (size >= MAX_BODY_BYTES) break;

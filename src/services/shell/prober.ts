@@ -10,7 +10,7 @@ import { DeadlineTimer } from '../../base/system/deadline-timer.js';
 import type { Logger } from '../../base/system/logger.js';
 import { type TimerHandle, Timers } from '../../base/timers.js';
 import type { ProbeResult, ProbeTarget } from '../core/protocol.js';
-import { type Finding, probe, unreachableCauseOf } from './probe.js';
+import { type ProbeResponse, probe, unreachableCauseOf } from './probe.js';
 
 export interface ProberOptions {
   readonly clock: Clock;
@@ -26,7 +26,7 @@ const MAX_PER_SECOND = 1_000;
 const FIRST_AFTER_MS = 5_000;
 /** A check that starts this much too late triggers a rate-limited warning. */
 const LATE_MS = 1_000;
-const COMPLAINT_INTERVAL_MS = 60_000;
+const WARNING_INTERVAL_MS = 60_000;
 
 type Check = ProbeTarget['checks'][number];
 
@@ -44,12 +44,12 @@ export class Prober {
   readonly #timer: DeadlineTimer;
   readonly #due = new Timers<Watch>();
   readonly #watches = new Map<string, readonly Watch[]>();
-  readonly #ending = new AbortController();
+  readonly #shutdown = new AbortController();
   #running = 0;
   /** Token bucket: the number of checks that may start now. */
   #allowed = MAX_PER_SECOND;
   #allowedAtMs: number;
-  #complainedAtMs = Number.NEGATIVE_INFINITY;
+  #warnedOfOverloadAtMs = Number.NEGATIVE_INFINITY;
   #warnedOfUnreachableAtMs = Number.NEGATIVE_INFINITY;
   #found: ProbeResult[] = [];
 
@@ -58,7 +58,7 @@ export class Prober {
     this.#timer = new DeadlineTimer(options.clock, () => this.#begin());
     this.#allowedAtMs = options.clock.now().monotonicMs;
     // Every running check adds an abort listener.
-    setMaxListeners(0, this.#ending.signal);
+    setMaxListeners(0, this.#shutdown.signal);
   }
 
   /** Replaces the checks of an instance. Unchanged checks keep their schedule. */
@@ -78,7 +78,7 @@ export class Prober {
     this.#timer.stop();
     for (const watches of this.#watches.values()) for (const watch of watches) this.#end(watch);
     this.#watches.clear();
-    this.#ending.abort(new Error('nobody asks any more'));
+    this.#shutdown.abort(new Error('nobody asks any more'));
   }
 
   #open(target: ProbeTarget, check: Check): Watch {
@@ -106,7 +106,7 @@ export class Prober {
       const watch = this.#due.pop(nowMs);
       if (watch === undefined) break;
       this.#allowed -= 1;
-      if (nowMs - watch.dueMs > LATE_MS) this.#complain(nowMs - watch.dueMs);
+      if (nowMs - watch.dueMs > LATE_MS) this.#warnOfOverload(nowMs - watch.dueMs);
       void this.#run(watch);
     }
     this.#follow();
@@ -129,21 +129,21 @@ export class Prober {
     const startedMs = this.#nowMs;
     this.#running += 1;
     const cause = unreachableCauseOf(check, agentIp);
-    const finding = await (cause === undefined
-      ? probe(check, this.#ending.signal, agentIp)
+    const result = await (cause === undefined
+      ? probe(check, this.#shutdown.signal, agentIp)
       : this.#failUnreachable(watch, cause));
     this.#running -= 1;
     if (!watch.isOver) {
-      this.#tell(watch, finding);
+      this.#report(watch, result);
       watch.dueMs = startedMs + intervalMsOf(check);
       watch.timer = this.#due.arm(watch.dueMs, watch);
     }
-    if (!this.#ending.signal.aborted) this.#begin();
+    if (!this.#shutdown.signal.aborted) this.#begin();
   }
 
   /** Also logs the cause, because the result of a readiness check has no field for it. */
-  #failUnreachable({ check, target }: Watch, cause: string): Finding {
-    if (this.#nowMs - this.#warnedOfUnreachableAtMs >= COMPLAINT_INTERVAL_MS) {
+  #failUnreachable({ check, target }: Watch, cause: string): ProbeResponse {
+    if (this.#nowMs - this.#warnedOfUnreachableAtMs >= WARNING_INTERVAL_MS) {
       this.#warnedOfUnreachableAtMs = this.#nowMs;
       const fields = { instanceId: target.instanceId, check: check.check, cause };
       this.#options.logger.warn(fields, 'cannot run a health or readiness check; it counts as failed');
@@ -152,20 +152,20 @@ export class Prober {
   }
 
   /** Queues a result. Results from the same event-loop tick are posted together. */
-  #tell({ check, target }: Watch, finding: Finding): void {
+  #report({ check, target }: Watch, result: ProbeResponse): void {
     if (this.#found.length === 0)
       setImmediate(() => {
         const found = this.#found;
         this.#found = [];
-        if (!this.#ending.signal.aborted) this.#options.post(found);
+        if (!this.#shutdown.signal.aborted) this.#options.post(found);
       });
     const { incarnation, instanceId } = target;
-    this.#found.push({ instanceId, incarnation, check: check.check, ...finding });
+    this.#found.push({ instanceId, incarnation, check: check.check, ...result });
   }
 
-  #complain(lateMs: number): void {
-    if (this.#nowMs - this.#complainedAtMs < COMPLAINT_INTERVAL_MS) return;
-    this.#complainedAtMs = this.#nowMs;
+  #warnOfOverload(lateMs: number): void {
+    if (this.#nowMs - this.#warnedOfOverloadAtMs < WARNING_INTERVAL_MS) return;
+    this.#warnedOfOverloadAtMs = this.#nowMs;
     const checks = [...this.#watches.values()].reduce((sum, watches) => sum + watches.length, 0);
     this.#options.logger.warn(
       { checks, lateMs: Math.round(lateMs) },

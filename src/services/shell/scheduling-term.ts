@@ -15,13 +15,13 @@ import type { Lease } from '../../client/store.js';
 import type { ServicesEffect, ServicesEvent, StoredRecord } from '../core/protocol.js';
 import type { ServicesView } from '../core/view.js';
 import type { JobsView } from '../jobs/protocol.js';
-import { KeptRecords } from '../store/kept-records.js';
-import { Agents } from './agents.js';
-import { Desk } from './desk.js';
+import { RecordCodec } from '../store/kept-records.js';
+import { AgentWatcher } from './agents.js';
+import { RequestDispatcher } from './desk.js';
 import { EventLoop, type ShellEffect } from './event-loop.js';
-import { Framework } from './framework.js';
+import { FrameworkConnection } from './framework.js';
 import { Prober } from './prober.js';
-import type { Services } from './services.js';
+import type { ActiveScheduler } from './services.js';
 import { TermStore, type TermStoreOptions } from './term-store.js';
 
 /** The services core and its read-only views. */
@@ -46,16 +46,16 @@ export interface TermOptions {
 }
 
 /** Records per `loaded` event. The core needs about 10 ms for each batch. */
-const RECORDS_OF_A_PART = 1_000;
+const RECORDS_PER_BATCH = 1_000;
 
 /**
  * Resolves on shutdown; rejects if the lease is lost or the term fails. `onReady` receives the scheduler once it can
  * serve requests, and undefined when the term ends.
  */
-export async function runTerm(
+export async function runSchedulingTerm(
   options: TermOptions,
   lease: Lease,
-  onReady: (services: Services | undefined) => void,
+  onReady: (services: ActiveScheduler | undefined) => void,
 ): Promise<void> {
   const { clock, cluster, createCore, logger, store } = options;
   const over = new AbortController();
@@ -67,16 +67,16 @@ export async function runTerm(
   const fail = (error: unknown) => over.abort(error);
 
   const { entries, termStore } = await TermStore.open({ store, lease, clock, signal, onFailure: fail });
-  const records = new KeptRecords(() => termStore.space.isOverCapacity);
-  const { leftovers, records: kept } = await inTurns(records.decode(entries));
+  const records = new RecordCodec(() => termStore.space.isOverCapacity);
+  const { leftovers, records: stored } = await runIncrementally(records.decode(entries));
   signal.throwIfAborted();
-  logger.info({ records: kept.length }, 'this process schedules services');
+  logger.info({ records: stored.length }, 'this process schedules services');
 
   const machine = createCore(() => termStore.space.capacity.bytes);
   const { writer } = termStore;
   const operator = new OperatorClient(cluster);
   const post = (event: ServicesEvent) => loop.post(event);
-  const framework = new Framework({
+  const framework = new FrameworkConnection({
     ...options,
     client: { ...cluster, lease: () => lease.id },
     operator,
@@ -87,14 +87,14 @@ export async function runTerm(
       return Promise.race([failed, new Promise<void>((resolve) => writer.write(changes, resolve))]);
     },
   });
-  const agents = new Agents({ operator, logger, signal, post });
+  const agents = new AgentWatcher({ operator, logger, signal, post });
   const prober = new Prober({
     clock,
     logger,
     ipOf: (id) => agents.ipOf(id),
     post: (results) => post({ kind: 'probed', results }),
   });
-  const desk = new Desk({ machine, store: termStore, listedRoles: () => framework.listedRoles, post });
+  const desk = new RequestDispatcher({ machine, store: termStore, listedRoles: () => framework.listedRoles, post });
   const loop = new EventLoop({
     core: machine.core,
     clock,
@@ -106,15 +106,15 @@ export async function runTerm(
   });
   try {
     // Yield between batches, so that lease renewal is not blocked.
-    for (const part of partsOf(kept)) {
+    for (const part of loadBatchesOf(stored)) {
       post(part);
       await nextTurn();
     }
     signal.throwIfAborted();
     if (leftovers.length > 0) writer.write(new Map(leftovers.map((key) => [key, undefined])), () => undefined);
-    await framework.learnRoles();
+    await framework.fetchRoles();
     onReady(desk);
-    await Promise.race([failed, framework.run(frameworkIdIn(kept)), agents.run(), termStore.maintain()]);
+    await Promise.race([failed, framework.run(frameworkIdIn(stored)), agents.run(), termStore.maintain()]);
   } catch (error) {
     if (!options.signal.aborted) throw lease.lost.aborted ? lostLease(error) : error;
   } finally {
@@ -128,8 +128,8 @@ export async function runTerm(
 }
 
 interface Parts {
-  readonly desk: Desk;
-  readonly framework: Framework;
+  readonly desk: RequestDispatcher;
+  readonly framework: FrameworkConnection;
   readonly logger: Logger;
   readonly prober: Prober;
 }
@@ -155,7 +155,7 @@ function nextTurn(): Promise<void> {
   return new Promise((resolve) => setImmediate(() => setImmediate(resolve)));
 }
 
-async function inTurns<T>(work: Iterator<undefined, T, undefined>): Promise<T> {
+async function runIncrementally<T>(work: Iterator<undefined, T, undefined>): Promise<T> {
   for (;;) {
     const { done, value } = work.next();
     if (done === true) return value;
@@ -164,13 +164,13 @@ async function inTurns<T>(work: Iterator<undefined, T, undefined>): Promise<T> {
 }
 
 /** Splits records into `loaded` events in dependency order: apps, histories, then the rest. */
-function* partsOf(records: readonly StoredRecord[]): Generator<ServicesEvent, void> {
+function* loadBatchesOf(records: readonly StoredRecord[]): Generator<ServicesEvent, void> {
   const of = (kind: StoredRecord['kind']) => records.filter((record) => record.kind === kind);
   const others = records.filter(({ kind }) => kind !== 'app' && kind !== 'versions');
   const sorted = [...of('app'), ...of('versions'), ...others];
   let from = 0;
-  for (; from + RECORDS_OF_A_PART < sorted.length; from += RECORDS_OF_A_PART)
-    yield { kind: 'loaded', records: sorted.slice(from, from + RECORDS_OF_A_PART), hasMore: true };
+  for (; from + RECORDS_PER_BATCH < sorted.length; from += RECORDS_PER_BATCH)
+    yield { kind: 'loaded', records: sorted.slice(from, from + RECORDS_PER_BATCH), hasMore: true };
   yield { kind: 'loaded', records: sorted.slice(from) };
 }
 

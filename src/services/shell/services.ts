@@ -1,9 +1,9 @@
 /** The interface of the active scheduler for HTTP routes. A standby has none and forwards requests. */
 
 import type { ChangeNote } from '../core/model.js';
-import type { Answer, Change, Told } from '../core/protocol.js';
+import type { AppChangeResult, ServicesChange, PublishedEvent } from '../core/protocol.js';
 import type { ServicesView } from '../core/view.js';
-import type { JobAnswer, JobChange, JobsView } from '../jobs/protocol.js';
+import type { JobChangeResult, JobChange, JobsView } from '../jobs/protocol.js';
 import type { Receipt } from '../store/receipts.js';
 
 /**
@@ -13,15 +13,15 @@ import type { Receipt } from '../store/receipts.js';
 export type OnAccepted = () => Promise<Receipt | undefined> | undefined;
 
 /** The views and the answers include changes that are not durable yet. Await `whenDurable` before sending anything derived from them to a client. */
-export interface Services {
+export interface ActiveScheduler {
   readonly view: ServicesView;
   readonly jobs: JobsView;
   /** Resolves with the core's decision. Rejects with a MesoError if the core never saw the change. */
-  ask(change: Change, by: ChangeNote, onAccepted?: OnAccepted): Promise<Answer>;
-  askJobs(change: JobChange, onAccepted?: OnAccepted): Promise<JobAnswer>;
+  ask(change: ServicesChange, by: ChangeNote, onAccepted?: OnAccepted): Promise<AppChangeResult>;
+  askJobs(change: JobChange, onAccepted?: OnAccepted): Promise<JobChangeResult>;
   /** Resolves to true once everything decided so far is stored, or to false if this process stops scheduling first. */
   whenDurable(): Promise<boolean>;
   findReceipt(key: string): Receipt | undefined;
   /** Subscribes to events, which are delivered in order. Returns an unsubscribe function. */
-  onTold(listener: (event: Told) => void): () => void;
+  onPublished(listener: (event: PublishedEvent) => void): () => void;
 }

@@ -7,7 +7,7 @@ import { RECEIPT_PREFIX } from '../store/record-keys.js';
 import { isStaged, recover } from '../store/staged-steps.js';
 import { StoreSpace } from '../store/store-space.js';
 import type { KeyChanges } from '../store/value-parts.js';
-import { hasCommittedStep, OrderedWrites, TURN_KEY } from './ordered-writes.js';
+import { hasCommittedStep, OrderedWrites, WRITE_SEQUENCE_KEY } from './ordered-writes.js';
 import { StoreWriter } from './store-writer.js';
 
 export interface TermStoreOptions {
@@ -35,7 +35,7 @@ export class TermStore {
     const all = await readRecovered(options);
     const termStore = new TermStore(options, all);
     await termStore.#readCapacity();
-    return { termStore, entries: all.filter((entry) => entry.key !== TURN_KEY && !isReceipt(entry)) };
+    return { termStore, entries: all.filter((entry) => entry.key !== WRITE_SEQUENCE_KEY && !isReceipt(entry)) };
   }
 
   private constructor(options: TermStoreOptions, entries: readonly StoreEntry[]) {
@@ -105,7 +105,7 @@ async function readAll({ signal, store }: TermStoreOptions): Promise<readonly St
 }
 
 function turnIn(entries: readonly StoreEntry[]): StoreEntry | undefined {
-  return entries.find(({ key }) => key === TURN_KEY);
+  return entries.find(({ key }) => key === WRITE_SEQUENCE_KEY);
 }
 
 function isReceipt({ key }: StoreEntry): boolean {

@@ -1,12 +1,12 @@
 /** App and group ids, which are paths such as "/shop/web", and the task and DNS names derived from them. Pure. */
 
 /** Matches one path segment: one or more names joined by dots. */
-export const SEGMENT = /^(?:[a-z0-9](?:[a-z0-9-]*[a-z0-9])?)(?:\.[a-z0-9](?:[a-z0-9-]*[a-z0-9])?)*$/;
+export const ID_SEGMENT_PATTERN = /^(?:[a-z0-9](?:[a-z0-9-]*[a-z0-9])?)(?:\.[a-z0-9](?:[a-z0-9-]*[a-z0-9])?)*$/;
 export const JOB_ID_RULE = 'the id of a job has a to z, 0 to 9, "-" and "." between them';
 /** Route suffixes, which an app id may not end in. */
 const RESERVED: ReadonlySet<string> = new Set(['restart', 'tasks', 'versions']);
 /** Maximum id length. Task ids add about 55 characters and are used as directory names, which are limited to 255. */
-export const MAX_LENGTH = 200;
+export const MAX_APP_ID_LENGTH = 200;
 
 /**
  * Trims an id and resolves it to an absolute path without "." or "..". Relative ids are resolved against the group
@@ -23,16 +23,16 @@ export function absoluteId(written: string, base = '/'): string {
 }
 
 /** Returns the validation error of an absolute app id, or undefined if it is valid. */
-export function faultOfAppId(id: string): string | undefined {
+export function validateAppId(id: string): string | undefined {
   if (id === '/') return 'an app needs a name: "/" is the group of all';
   const last = id.slice(id.lastIndexOf('/') + 1);
   if (RESERVED.has(last)) return `an id cannot end in "${last}": addresses of the API do`;
-  return faultOfGroupId(id);
+  return validateGroupId(id);
 }
 
-export function faultOfGroupId(id: string): string | undefined {
-  if (id.length > MAX_LENGTH) return `it has ${id.length} letters, and ${MAX_LENGTH} are allowed`;
-  const bad = segmentsOf(id).find((segment) => !SEGMENT.test(segment));
+export function validateGroupId(id: string): string | undefined {
+  if (id.length > MAX_APP_ID_LENGTH) return `it has ${id.length} letters, and ${MAX_APP_ID_LENGTH} are allowed`;
+  const bad = segmentsOf(id).find((segment) => !ID_SEGMENT_PATTERN.test(segment));
   if (bad === undefined) return undefined;
   return `"${bad}" is no part of an id: use a to z, 0 to 9, "-" and "." between them`;
 }

@@ -1,52 +1,52 @@
 /** Validates a complete app definition and reports all errors together. Pure. */
 
 import { DEFAULT_ROLE, validateRole } from '../../wire/validation/roles.js';
-import { faultOfAppId, faultOfGroupId } from './app-id.js';
+import { validateAppId, validateGroupId } from './app-id.js';
 import type { AppSpec } from './app-spec.js';
 import { hasPersistentVolumes, isSingleInstance, SINGLE_INSTANCE } from './app-traits.js';
-import { faultOfConstraint } from './constraint-rules.js';
-import { containerFaults } from './container-rules.js';
-import { healthFaults, informativeCheckFaults, networkFaults, portFaults, readinessFaults } from './network-rules.js';
-import { residentFaults } from './resident-rules.js';
-import type { Fault } from './spec-errors.js';
+import { validateConstraint } from './constraint-rules.js';
+import { validateContainer } from './container-rules.js';
+import { validateHealthChecks, validateTaskCheck, validateNetworks, validatePorts, validateReadinessChecks } from './network-rules.js';
+import { validateResidentApp } from './resident-rules.js';
+import type { FieldError } from './spec-errors.js';
 
 const MAX_INSTANCES = 100_000;
 
 /** Returns all validation errors. `roles` are the roles that the app may use. */
-export function faultsOfApp(app: AppSpec, roles: readonly string[]): readonly Fault[] {
+export function validateApp(app: AppSpec, roles: readonly string[]): readonly FieldError[] {
   return [
-    ...basicFaults(app),
-    ...commandFaults(app),
-    ...roleFaults(app, roles),
-    ...environmentFaults(app),
-    ...strategyFaults(app),
-    ...networkFaults(app),
-    ...portFaults(app),
-    ...containerFaults(app),
-    ...residentFaults(app),
-    ...healthFaults(app),
-    ...informativeCheckFaults(app),
-    ...readinessFaults(app),
+    ...validateBasics(app),
+    ...validateCommand(app),
+    ...validateRoles(app, roles),
+    ...validateEnvironment(app),
+    ...validateStrategies(app),
+    ...validateNetworks(app),
+    ...validatePorts(app),
+    ...validateContainer(app),
+    ...validateResidentApp(app),
+    ...validateHealthChecks(app),
+    ...validateTaskCheck(app),
+    ...validateReadinessChecks(app),
   ];
 }
 
-function* basicFaults({ id, instances, constraints, dependencies, fetch }: AppSpec): Iterable<Fault> {
-  const why = faultOfAppId(id);
+function* validateBasics({ id, instances, constraints, dependencies, fetch }: AppSpec): Iterable<FieldError> {
+  const why = validateAppId(id);
   if (why !== undefined) yield { at: ['id'], why };
   if (instances > MAX_INSTANCES) yield { at: ['instances'], why: `it must be ${MAX_INSTANCES} or less` };
   for (const [i, constraint] of constraints.entries()) {
-    const wrong = faultOfConstraint(constraint);
+    const wrong = validateConstraint(constraint);
     if (wrong !== undefined) yield { at: ['constraints', i], why: wrong };
   }
   for (const [i, dependency] of dependencies.entries()) {
-    const wrong = dependency === id ? 'an app cannot wait for itself' : faultOfGroupId(dependency);
+    const wrong = dependency === id ? 'an app cannot wait for itself' : validateGroupId(dependency);
     if (wrong !== undefined) yield { at: ['dependencies', i], why: wrong };
   }
   for (const [i, { uri }] of fetch.entries())
     if (/[\s<>"\\^`{|}]/.test(uri)) yield { at: ['fetch', i, 'uri'], why: 'it holds a letter that no address has' };
 }
 
-function* commandFaults({ cmd, args, container, resourceLimits, cpus, mem }: AppSpec): Iterable<Fault> {
+function* validateCommand({ cmd, args, container, resourceLimits, cpus, mem }: AppSpec): Iterable<FieldError> {
   if (cmd !== undefined && cmd.trim() === '') yield { at: ['cmd'], why: 'it must not be empty' };
   if (cmd !== undefined && args !== undefined) yield { at: ['args'], why: 'it cannot stand beside "cmd"' };
   if (cmd === undefined && args === undefined && container === undefined)
@@ -59,7 +59,7 @@ function* commandFaults({ cmd, args, container, resourceLimits, cpus, mem }: App
   }
 }
 
-function* roleFaults(app: AppSpec, roles: readonly string[]): Iterable<Fault> {
+function* validateRoles(app: AppSpec, roles: readonly string[]): Iterable<FieldError> {
   const { acceptedResourceRoles, role } = app;
   const bad = validateRole(role)?.message;
   if (bad !== undefined) yield { at: ['role'], why: bad };
@@ -73,7 +73,7 @@ function* roleFaults(app: AppSpec, roles: readonly string[]): Iterable<Fault> {
     yield { at, why: 'with persistent volumes it is ["*"]' };
 }
 
-function* environmentFaults({ env, secrets }: AppSpec): Iterable<Fault> {
+function* validateEnvironment({ env, secrets }: AppSpec): Iterable<FieldError> {
   for (const [name, value] of Object.entries(env)) {
     if (name === '' || /^=|\0/.test(name)) yield { at: ['env', name], why: 'this is no name of a variable' };
     if (typeof value !== 'string') yield { at: ['env', name], why: 'this version has no secrets' };
@@ -82,7 +82,7 @@ function* environmentFaults({ env, secrets }: AppSpec): Iterable<Fault> {
   if (Object.keys(secrets).length > 0) yield { at: ['secrets'], why: 'this version has no secrets' };
 }
 
-function* strategyFaults(app: AppSpec): Iterable<Fault> {
+function* validateStrategies(app: AppSpec): Iterable<FieldError> {
   const { minimumHealthCapacity, maximumOverCapacity } = app.upgradeStrategy;
   const isResident = hasPersistentVolumes(app);
   if (isSingleInstance(app)) {

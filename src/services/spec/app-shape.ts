@@ -6,19 +6,19 @@ import { z } from 'zod';
 import {
   amount,
   anyCase,
-  byName,
+  mapSchema,
   count,
   flag,
-  type Kit,
+  type SchemaFactory,
   lenient,
-  part,
+  fraction,
   port,
   portName,
   protocol,
   seconds,
-  someText,
+  nonEmptyText,
   text,
-  texts,
+  stringMap,
   typoChecked,
 } from './shape.js';
 
@@ -30,30 +30,30 @@ const constraint = z
   .min(CONSTRAINT_FIELDS.min, 'a constraint is [field, operator] or [field, operator, value]')
   .max(CONSTRAINT_FIELDS.max, 'a constraint is [field, operator] or [field, operator, value]');
 
-export function appShape({ fields }: Kit) {
-  const secretReference = fields({ secret: someText });
-  const env = byName(z.union([text, secretReference]));
-  const secrets = byName(fields({ source: someText }));
+export function appSchemas({ fields }: SchemaFactory) {
+  const secretReference = fields({ secret: nonEmptyText });
+  const env = mapSchema(z.union([text, secretReference]));
+  const secrets = mapSchema(fields({ source: nonEmptyText }));
 
   const fetch = fields({
-    uri: someText,
+    uri: nonEmptyText,
     extract: flag.default(true),
     executable: flag.default(false),
     cache: flag.default(false),
-    destPath: someText.max(1024).optional(),
+    destPath: nonEmptyText.max(1024).optional(),
   });
 
   const network = fields({
     mode: anyCase(['container', 'container/bridge', 'host']).default('container'),
-    name: someText.optional(),
-    labels: texts.optional(),
+    name: nonEmptyText.optional(),
+    labels: stringMap.optional(),
   });
 
   const portDefinition = fields({
     port: port.default(0),
     protocol: protocol.default('tcp'),
     name: portName.optional(),
-    labels: texts.optional(),
+    labels: stringMap.optional(),
   });
 
   const portMapping = fields({
@@ -62,46 +62,46 @@ export function appShape({ fields }: Kit) {
     servicePort: port.default(0),
     protocol: protocol.default('tcp'),
     name: portName.optional(),
-    labels: texts.optional(),
-    networkNames: z.array(someText).optional(),
+    labels: stringMap.optional(),
+    networkNames: z.array(nonEmptyText).optional(),
   });
 
   const persistent = {
     size: count,
     type: anyCase(['root', 'path', 'mount']).optional(),
     maxSize: count.optional(),
-    profileName: someText.optional(),
+    profileName: nonEmptyText.optional(),
     constraints: z.array(constraint).default([]),
   };
 
   const volume = fields({
-    containerPath: someText,
+    containerPath: nonEmptyText,
     mode: anyCase(['RO', 'RW']).optional(),
-    hostPath: someText.optional(),
+    hostPath: nonEmptyText.optional(),
     persistent: fields(persistent).optional(),
     external: fields({
-      name: someText,
-      provider: someText,
+      name: nonEmptyText,
+      provider: nonEmptyText,
       size: count.optional(),
       shared: flag.optional(),
       // CSI options may be objects.
       options: z.record(z.string(), z.unknown()).default({}),
     }).optional(),
-    secret: someText.optional(),
+    secret: nonEmptyText.optional(),
   });
 
   const linuxInfo = fields({
-    seccomp: fields({ profileName: someText.optional(), unconfined: flag.optional() }).optional(),
+    seccomp: fields({ profileName: nonEmptyText.optional(), unconfined: flag.optional() }).optional(),
     ipcInfo: fields({ mode: anyCase(['PRIVATE', 'SHARE_PARENT']).optional(), shmSize: count.optional() }).optional(),
   });
 
   const container = fields({
     type: anyCase(['DOCKER', 'MESOS']).default('DOCKER'),
     docker: fields({
-      image: someText,
+      image: nonEmptyText,
       forcePullImage: flag.default(false),
       privileged: flag.default(false),
-      parameters: z.array(fields({ key: someText, value: text })).default([]),
+      parameters: z.array(fields({ key: nonEmptyText, value: text })).default([]),
       pullConfig: secretReference.optional(),
       network: anyCase(['BRIDGE', 'HOST', 'NONE', 'USER']).optional(),
       portMappings: z.array(portMapping).optional(),
@@ -117,7 +117,7 @@ export function appShape({ fields }: Kit) {
     path: text.optional(),
     port: port.optional(),
     portIndex: port.optional(),
-    command: fields({ value: someText }).optional(),
+    command: fields({ value: nonEmptyText }).optional(),
     gracePeriodSeconds: seconds.default(300),
     intervalSeconds: seconds.default(60),
     timeoutSeconds: seconds.default(20),
@@ -138,9 +138,9 @@ export function appShape({ fields }: Kit) {
   });
 
   const readinessCheck = fields({
-    name: someText.default('readinessCheck'),
+    name: nonEmptyText.default('readinessCheck'),
     protocol: anyCase(['HTTP', 'HTTPS']).default('HTTP'),
-    path: someText.default('/'),
+    path: nonEmptyText.default('/'),
     portName: portName.default('http-api'),
     intervalSeconds: seconds.default(30),
     timeoutSeconds: seconds.min(1).default(10),
@@ -160,7 +160,7 @@ export function appShape({ fields }: Kit) {
   });
 
   const app = {
-    id: someText.optional(),
+    id: nonEmptyText.optional(),
     cmd: text.optional(),
     args: z.array(text).optional(),
     instances: count.optional(),
@@ -173,9 +173,9 @@ export function appShape({ fields }: Kit) {
     user: text.optional(),
     env: env.optional(),
     secrets: secrets.optional(),
-    labels: texts.optional(),
+    labels: stringMap.optional(),
     acceptedResourceRoles: z.array(text).optional(),
-    role: someText.optional(),
+    role: nonEmptyText.optional(),
     constraints: z.array(constraint).optional(),
     fetch: z.array(fetch).optional(),
     networks: z.array(network).optional(),
@@ -191,8 +191,8 @@ export function appShape({ fields }: Kit) {
     maxLaunchDelaySeconds: seconds.optional(),
     taskKillGracePeriodSeconds: seconds.optional(),
     upgradeStrategy: fields({
-      minimumHealthCapacity: part.default(1),
-      maximumOverCapacity: part.default(1),
+      minimumHealthCapacity: fraction.default(1),
+      maximumOverCapacity: fraction.default(1),
     }).optional(),
     killSelection: anyCase(['YOUNGEST_FIRST', 'OLDEST_FIRST']).optional(),
     unreachableStrategy: z
@@ -204,13 +204,13 @@ export function appShape({ fields }: Kit) {
     tty: flag.optional(),
     rollout: rollout.optional(),
     imageSemantics: anyCase(['docker', 'mesos', 'auto']).optional(),
-    hostUser: someText.optional(),
+    hostUser: nonEmptyText.optional(),
     // Deprecated fields, which `old-keys.ts` converts.
     ports: z.array(port).optional(),
     uris: z.array(text).optional(),
     ipAddress: fields({
-      networkName: someText.optional(),
-      labels: texts.optional(),
+      networkName: nonEmptyText.optional(),
+      labels: stringMap.optional(),
       groups: z.array(text).optional(),
       discovery: fields({
         ports: z
@@ -219,7 +219,7 @@ export function appShape({ fields }: Kit) {
               number: port.default(0),
               name: portName,
               protocol: protocol.default('tcp'),
-              labels: texts.optional(),
+              labels: stringMap.optional(),
             }),
           )
           .default([]),
@@ -235,8 +235,8 @@ export function appShape({ fields }: Kit) {
 }
 
 /** The lenient app schema for API requests. */
-export const sent = lenient.fields(appShape(lenient).app);
+export const appRequestSchema = lenient.fields(appSchemas(lenient).app);
 /** The typo-checking field schemas for definition files. `file-shapes.ts` adds the short forms. */
-export const written = appShape(typoChecked);
+export const appFileSchemas = appSchemas(typoChecked);
 
-export type AppJson = z.output<typeof sent>;
+export type AppJson = z.output<typeof appRequestSchema>;

@@ -23,7 +23,7 @@ const HOST: readonly AppNetwork[] = [{ mode: 'host' }];
 const ONE_PORT: readonly PortDefinition[] = [{ port: 0, protocol: 'tcp', name: 'default' }];
 const ONE_MAPPING: PortMapping = { containerPort: 0, servicePort: 0, protocol: 'tcp', name: 'default' };
 
-export interface Surroundings {
+export interface CompleteAppOptions {
   /** Absolute app id. */
   readonly id: string;
   /** The group against which relative dependency ids are resolved. */
@@ -33,7 +33,7 @@ export interface Surroundings {
   readonly isPod?: boolean | undefined;
 }
 
-export function completeApp(app: AppJson, { id, base, role, isPod = false }: Surroundings): AppSpec {
+export function completeApp(app: AppJson, { id, base, role, isPod = false }: CompleteAppOptions): AppSpec {
   const { networks: given = [] } = app;
   const networks: readonly AppNetwork[] = given.length > 0 ? given : HOST;
   const isHost = isOnHostNetwork({ networks });
@@ -74,7 +74,7 @@ export function completeApp(app: AppJson, { id, base, role, isPod = false }: Sur
     backoffFactor: app.backoffFactor ?? 1.15,
     maxLaunchDelaySeconds: app.maxLaunchDelaySeconds ?? 300,
     taskKillGracePeriodSeconds: app.taskKillGracePeriodSeconds,
-    upgradeStrategy: app.upgradeStrategy ?? usualStrategy(isPinned, isSingle),
+    upgradeStrategy: app.upgradeStrategy ?? defaultStrategy(isPinned, isSingle),
     killSelection: app.killSelection ?? 'YOUNGEST_FIRST',
     unreachableStrategy:
       app.unreachableStrategy ??
@@ -83,7 +83,7 @@ export function completeApp(app: AppJson, { id, base, role, isPod = false }: Sur
   };
 }
 
-function usualStrategy(isPinned: boolean, isSingle: boolean): UpgradeStrategy {
+function defaultStrategy(isPinned: boolean, isSingle: boolean): UpgradeStrategy {
   if (isSingle) return { minimumHealthCapacity: 0, maximumOverCapacity: 0 };
   if (isPinned) return { minimumHealthCapacity: 0.5, maximumOverCapacity: 0 };
   return { minimumHealthCapacity: 1, maximumOverCapacity: 1 };

@@ -6,7 +6,7 @@ import { compilePattern } from './constraint-pattern.js';
 const WHOLE_NUMBER = /^\d{1,9}$/;
 const PLAIN = /^[a-zA-Z0-9_/.-]*$/;
 
-export function faultOfConstraint([field, operator, value]: Constraint): string | undefined {
+export function validateConstraint([field, operator, value]: Constraint): string | undefined {
   if (field === '') return 'the first is the name of an attribute, or "hostname"';
   switch (operator) {
     case 'UNIQUE':

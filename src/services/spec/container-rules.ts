@@ -1,9 +1,9 @@
 /** Validates containers and their volumes. Pure. */
 import type { AppContainer, AppSpec, AppVolume, ExternalVolume, PersistentVolume } from './app-spec.js';
-import { faultOfConstraint } from './constraint-rules.js';
-import type { Fault, Place } from './spec-errors.js';
+import { validateConstraint } from './constraint-rules.js';
+import type { FieldError, FieldPath } from './spec-errors.js';
 
-export function* containerFaults({ container, gpus }: AppSpec): Iterable<Fault> {
+export function* validateContainer({ container, gpus }: AppSpec): Iterable<FieldError> {
   if (container === undefined) return;
   const { docker, type, volumes } = container;
   const at = ['container'];
@@ -18,18 +18,18 @@ export function* containerFaults({ container, gpus }: AppSpec): Iterable<Fault> 
       at: [...at, 'docker', 'pullConfig'],
       why: 'this version has no secrets: credentials for images are those of the agent',
     };
-  yield* linuxInfoFaults(container);
-  for (const [i, volume] of volumes.entries()) yield* volumeFaults(volume, [...at, 'volumes', i]);
+  yield* validateLinuxInfo(container);
+  for (const [i, volume] of volumes.entries()) yield* validateVolume(volume, [...at, 'volumes', i]);
   const names = volumes.flatMap((volume) => ('external' in volume ? volume.external.name : []));
   if (new Set(names).size < names.length) yield { at: [...at, 'volumes'], why: 'a volume is named twice' };
 }
 
-function* volumeFaults(volume: AppVolume, at: Place): Iterable<Fault> {
+function* validateVolume(volume: AppVolume, at: FieldPath): Iterable<FieldError> {
   if ('persistent' in volume) {
     if (volume.mode !== 'RW') yield { at: [...at, 'mode'], why: 'a persistent volume is RW' };
-    yield* persistentFaults(volume.persistent, [...at, 'persistent']);
+    yield* validatePersistentVolume(volume.persistent, [...at, 'persistent']);
   } else if ('external' in volume) {
-    yield* externalFaults(volume.external, [...at, 'external']);
+    yield* validateExternalVolume(volume.external, [...at, 'external']);
   } else if ('secret' in volume) {
     yield { at, why: 'this version has no secrets' };
   } else if (volume.hostPath === '') {
@@ -38,7 +38,7 @@ function* volumeFaults(volume: AppVolume, at: Place): Iterable<Fault> {
 }
 
 /** Validates an external volume. Agents support only Docker volume drivers. */
-function* externalFaults({ options, provider }: ExternalVolume, at: Place): Iterable<Fault> {
+function* validateExternalVolume({ options, provider }: ExternalVolume, at: FieldPath): Iterable<FieldError> {
   if (provider !== 'dvdi')
     yield { at: [...at, 'provider'], why: `this version has none of "${provider}": only those of "dvdi"` };
   else if ((options['dvdi/driver'] ?? '') === '')
@@ -46,14 +46,14 @@ function* externalFaults({ options, provider }: ExternalVolume, at: Place): Iter
 }
 
 /** Validates `linuxInfo`, which has `seccomp` and `ipcInfo` as in Marathon pods. */
-function* linuxInfoFaults({ linuxInfo = {}, type }: AppContainer): Iterable<Fault> {
+function* validateLinuxInfo({ linuxInfo = {}, type }: AppContainer): Iterable<FieldError> {
   const at = ['container', 'linuxInfo'];
   const names = Object.keys(linuxInfo);
   if (type === 'DOCKER' && names.length > 0)
     yield { at, why: 'containers of type DOCKER do not take it: use type MESOS, or docker.parameters' };
 }
 
-function* persistentFaults({ constraints, maxSize, size, type }: PersistentVolume, at: Place): Iterable<Fault> {
+function* validatePersistentVolume({ constraints, maxSize, size, type }: PersistentVolume, at: FieldPath): Iterable<FieldError> {
   if (size === 0) yield { at: [...at, 'size'], why: 'it must be more than 0' };
   if (maxSize !== undefined && type !== 'mount')
     yield { at: [...at, 'maxSize'], why: 'it is for volumes of type mount' };
@@ -63,7 +63,7 @@ function* persistentFaults({ constraints, maxSize, size, type }: PersistentVolum
   for (const [i, constraint] of constraints.entries()) {
     const [field, operator] = constraint;
     const isPath = field === 'path' && ['LIKE', 'UNLIKE'].includes(operator);
-    const why = isPath ? faultOfConstraint(constraint) : 'a volume takes ["path", "LIKE" or "UNLIKE", pattern]';
+    const why = isPath ? validateConstraint(constraint) : 'a volume takes ["path", "LIKE" or "UNLIKE", pattern]';
     if (why !== undefined) yield { at: [...at, 'constraints', i], why };
   }
 }

@@ -8,7 +8,7 @@ import type { AppSpec } from './app-spec.js';
 import { isAgentCheck, isOnHostNetwork } from './app-traits.js';
 import { hasClassOperators } from './constraint-pattern.js';
 import type { PodJson } from './pod-shape.js';
-import type { Place } from './spec-errors.js';
+import type { FieldPath } from './spec-errors.js';
 import { isEmpty, type SpecWarning } from './warnings.js';
 
 type Warnings = Iterable<SpecWarning>;
@@ -86,21 +86,21 @@ function* networkWarnings(app: AppJson, spec: AppSpec): Warnings {
     };
 }
 
-function* vipWarnings(ports: readonly Pick<AppJson, 'labels'>[] | undefined, at: Place): Warnings {
+function* vipWarnings(ports: readonly Pick<AppJson, 'labels'>[] | undefined, at: FieldPath): Warnings {
   for (const [i, { labels = {} }] of (ports ?? []).entries())
     for (const name of Object.keys(labels)) if (VIP_LABEL.test(name)) yield vipWarning([...at, i, 'labels', name]);
 }
 
-function vipWarning(at: Place): SpecWarning {
+function vipWarning(at: FieldPath): SpecWarning {
   return { at, why: `this VIP label has no effect, because only DC/OS has virtual IPs: ${USE_DNS}` };
 }
 
-function* dcosNameWarnings(value: unknown, at: Place): Warnings {
+function* dcosNameWarnings(value: unknown, at: FieldPath): Warnings {
   if (typeof value === 'string' && DCOS_NAME.test(value))
     yield { at, why: `DC/OS host names do not resolve here: ${USE_DNS}` };
 }
 
-function* environmentWarnings(env: AppJson['env'], at: Place): Warnings {
+function* environmentWarnings(env: AppJson['env'], at: FieldPath): Warnings {
   for (const [name, value] of Object.entries(env ?? {})) {
     if (name.includes('='))
       yield { at: [...at, name], why: 'the name ends at the first "="; the rest joins the value' };
@@ -108,7 +108,7 @@ function* environmentWarnings(env: AppJson['env'], at: Place): Warnings {
   }
 }
 
-function* constraintWarnings({ constraints }: AppSpec, at: Place): Warnings {
+function* constraintWarnings({ constraints }: AppSpec, at: FieldPath): Warnings {
   for (const [i, [, operator, pattern = '']] of constraints.entries())
     if (operator.endsWith('LIKE') && hasClassOperators(pattern))
       yield { at: [...at, i], why: 'unlike in Java, "&&" and "[" inside a character class are plain characters' };

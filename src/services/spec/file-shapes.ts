@@ -6,9 +6,9 @@ import { z } from 'zod';
 import { isRejection, type Rejection } from '../../base/rejection.js';
 import { parseDuration } from '../../base/text/duration.js';
 import { parseMegabytes } from '../../base/text/size.js';
-import { written } from './app-shape.js';
-import { podShape } from './pod-shape.js';
-import { amount, count, flag, port, portName, someText, strict, text, typoChecked } from './shape.js';
+import { appFileSchemas } from './app-shape.js';
+import { podSchemas } from './pod-shape.js';
+import { amount, count, flag, port, portName, nonEmptyText, strict, text, typoChecked } from './shape.js';
 
 function readAs(read: (text: string) => number | Rejection) {
   return z.union([amount, text]).transform((value, context) => {
@@ -23,7 +23,7 @@ function readAs(read: (text: string) => number | Rejection) {
 export const megabytes = readAs(parseMegabytes);
 
 /** Parses a duration such as `90`, `90s` or `10m` into seconds. */
-export const span = readAs((value) => {
+export const durationSeconds = readAs((value) => {
   const ms = parseDuration(value, { bareMs: 1000 });
   return isRejection(ms) ? ms : ms / 1000;
 });
@@ -35,22 +35,22 @@ export const runOptions = {
   stop_signal: text.optional(),
   shm_size: megabytes.optional(),
   hostname: text.optional(),
-  grace: span.transform(Math.ceil).optional(),
+  grace: durationSeconds.transform(Math.ceil).optional(),
 };
 
 const names = z
-  .union([someText, z.array(someText)])
+  .union([nonEmptyText, z.array(nonEmptyText)])
   .transform((value) => (typeof value === 'string' ? [value] : value));
 
 const health = strict.fields({
   http: text.optional(),
   https: text.optional(),
   tcp: flag.optional(),
-  cmd: someText.optional(),
+  cmd: nonEmptyText.optional(),
   port: z.union([port, portName]).optional(),
-  interval: span.optional(),
-  timeout: span.optional(),
-  grace: span.optional(),
+  interval: durationSeconds.optional(),
+  timeout: durationSeconds.optional(),
+  grace: durationSeconds.optional(),
   failures: count.optional(),
 });
 
@@ -59,13 +59,13 @@ const rollout = strict.fields({
   canary: count.optional(),
   auto_promote: flag.optional(),
   autoPromote: flag.optional(),
-  min_healthy: span.optional(),
+  min_healthy: durationSeconds.optional(),
   minHealthySeconds: amount.optional(),
-  deadline: span.optional(),
+  deadline: durationSeconds.optional(),
   deadlineSeconds: amount.optional(),
   on_failure: z.enum(['none', 'pause', 'rollback']).optional(),
   onFailure: z.enum(['none', 'pause', 'rollback']).optional(),
-  drain: span.optional(),
+  drain: durationSeconds.optional(),
   drainSeconds: amount.optional(),
 });
 
@@ -79,13 +79,13 @@ const ofAppsAndPods = {
 
 function appKeys<Ports extends z.ZodType>(ports: Ports) {
   return typoChecked.fields({
-    ...written.app,
-    id: someText,
+    ...appFileSchemas.app,
+    id: nonEmptyText,
     mem: megabytes.optional(),
     disk: megabytes.optional(),
-    image: someText.optional(),
+    image: nonEmptyText.optional(),
     ...runOptions,
-    volumes: z.record(someText, megabytes).optional(),
+    volumes: z.record(nonEmptyText, megabytes).optional(),
     ports: ports.optional(),
     health: health.optional(),
     ...ofAppsAndPods,
@@ -96,11 +96,11 @@ function appKeys<Ports extends z.ZodType>(ports: Ports) {
 export const appWithPortList = appKeys(z.array(port));
 export const appWithNamedPorts = appKeys(z.record(portName, port));
 
-export const podInFile = typoChecked.fields({ ...podShape(typoChecked, megabytes), ...ofAppsAndPods });
+export const podInFile = typoChecked.fields({ ...podSchemas(typoChecked, megabytes), ...ofAppsAndPods });
 
 /** Schema of a group in a file. The members of its lists are parsed separately. */
 export const groupInFile = typoChecked.fields({
-  id: someText,
+  id: nonEmptyText,
   apps: z.array(z.unknown()).optional(),
   pods: z.array(z.unknown()).optional(),
   groups: z.array(z.unknown()).optional(),

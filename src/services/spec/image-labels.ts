@@ -3,7 +3,7 @@
  * clients reject unknown keys. A copy of a definition thus runs like the original. The labels are never stored. Pure.
  */
 import { type ImageWorkload, type RequestedImageSettings, ROOT_USER } from './image-semantics.js';
-import type { Fault } from './spec-errors.js';
+import type { FieldError } from './spec-errors.js';
 
 type Labels = Readonly<Record<string, string>>;
 
@@ -36,7 +36,7 @@ export function requestedImageSettings(keys: RequestedImageSettings, labels: Lab
   };
 }
 
-export function* validateImageLabels(labels: Labels = {}): Iterable<Fault> {
+export function* validateImageLabels(labels: Labels = {}): Iterable<FieldError> {
   if (SEMANTICS_LABEL in labels && !isSemantics(labels[SEMANTICS_LABEL]))
     yield { at: ['labels', SEMANTICS_LABEL], why: 'it must be "docker" or "mesos"' };
   if (labels[HOST_USER_LABEL] === '') yield { at: ['labels', HOST_USER_LABEL], why: 'it must be the name of a user' };

@@ -1,7 +1,7 @@
 /** The options of `docker run` that have a flag and a key in files. They are stored as `docker.parameters`, which Marathon's clients preserve. Pure. */
 import { isHostname } from '../../base/text/hostname.js';
 import type { Parameter } from '../../wire/gen/mesos.js';
-import type { Fault } from './spec-errors.js';
+import type { FieldError } from './spec-errors.js';
 
 /** An empty text or a size of 0 restores the default. An empty `entrypoint` instead clears the image's ENTRYPOINT, as in Docker. */
 export interface ImageOptions {
@@ -39,7 +39,7 @@ export function withImageOptions(parameters: readonly Parameter[], options: Imag
   }, parameters);
 }
 
-export function* validateImageOptions(options: ImageOptions, hasImage: boolean): Iterable<Fault> {
+export function* validateImageOptions(options: ImageOptions, hasImage: boolean): Iterable<FieldError> {
   const { hostname, shm_size = 0, stop_signal, workdir } = options;
   if (!hasImage)
     for (const key of givenImageOptions(options)) yield { at: [key], why: 'it applies only to an image: name one' };

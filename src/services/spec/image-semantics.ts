@@ -5,7 +5,7 @@
 import { needsDockerEngine } from '../../wire/docker-parameters.js';
 import type { AccountDefaults, CallerDefaults } from './account-defaults.js';
 import type { AppContainer, ImageSettings } from './app-spec.js';
-import type { Fault, Place } from './spec-errors.js';
+import type { FieldError, FieldPath } from './spec-errors.js';
 
 export const ROOT_USER = 'root';
 
@@ -59,8 +59,8 @@ export function defaultUserFor(settings: ImageSettings, defaults: AccountDefault
 export function* validateImageSettings(
   requested: RequestedImageSettings,
   workload: ImageWorkload,
-  { at, parametersAt }: { readonly at: Place; readonly parametersAt: Place },
-): Iterable<Fault> {
+  { at, parametersAt }: { readonly at: FieldPath; readonly parametersAt: FieldPath },
+): Iterable<FieldError> {
   const { container, executor } = workload;
   const isDocker = hasDockerSemantics(workload);
   if (isDocker && executor)

@@ -4,7 +4,7 @@ import type { CallerDefaults } from './account-defaults.js';
 import { validateImageOptions, withImageOptions } from './image-options.js';
 import { defaultUserFor, resolveImageSettings, validateImageSettings } from './image-semantics.js';
 import type { JobJson } from './job-shape.js';
-import type { Fault } from './spec-errors.js';
+import type { FieldError } from './spec-errors.js';
 
 type RunJson = JobJson['run'];
 
@@ -29,7 +29,7 @@ export function withJobImage(
   };
 }
 
-export function* validateJobImage(json: RunJson, run: RunSpec): Iterable<Fault> {
+export function* validateJobImage(json: RunJson, run: RunSpec): Iterable<FieldError> {
   for (const { at, why } of validateImageOptions(json, run.container?.docker !== undefined))
     yield { at: ['run', ...at], why };
   yield* validateImageSettings(json, run, { at: ['run'], parametersAt: ['run'] });

@@ -1,31 +1,31 @@
 /** Schema of jobs: Metronome's fields and their short forms. Pure. */
 import { z } from 'zod';
-import { JOB_ID_RULE, MAX_LENGTH, SEGMENT } from './app-id.js';
-import { appShape } from './app-shape.js';
-import { megabytes, runOptions, span } from './file-shapes.js';
-import { amount, count, flag, type Kit, lenient, seconds, someText, text, texts, typoChecked } from './shape.js';
+import { JOB_ID_RULE, MAX_APP_ID_LENGTH, ID_SEGMENT_PATTERN } from './app-id.js';
+import { appSchemas } from './app-shape.js';
+import { megabytes, runOptions, durationSeconds } from './file-shapes.js';
+import { amount, count, flag, type SchemaFactory, lenient, seconds, nonEmptyText, text, stringMap, typoChecked } from './shape.js';
 
 const NO_DEPENDENCIES =
   'job dependencies are not supported. Remove the key, and give the job a schedule or start it from the job that it depends on';
 
-function jobShape(kit: Kit) {
+function jobSchema(kit: SchemaFactory) {
   const { fields } = kit;
-  const shared = appShape(kit);
+  const shared = appSchemas(kit);
   const schedule = fields({
-    id: someText.optional(),
-    cron: someText,
+    id: nonEmptyText.optional(),
+    cron: nonEmptyText,
     dialect: z.enum(['vixie', 'metronome']).optional(),
-    timezone: someText.optional(),
-    timeZone: someText.optional(),
+    timezone: nonEmptyText.optional(),
+    timeZone: nonEmptyText.optional(),
     startingDeadlineSeconds: seconds.optional(),
     concurrencyPolicy: z.enum(['ALLOW', 'FORBID', 'REPLACE']).optional(),
     enabled: flag.optional(),
     overlap: z.enum(['allow', 'forbid', 'replace']).optional(),
-    catch_up: span.optional(),
+    catch_up: durationSeconds.optional(),
     nextRunAt: z.unknown().optional(),
   });
   const run = fields({
-    cmd: someText.optional(),
+    cmd: nonEmptyText.optional(),
     args: z.array(text).optional(),
     cpus: z.number().min(0.001).default(1),
     mem: megabytes.default(128),
@@ -34,40 +34,40 @@ function jobShape(kit: Kit) {
     env: shared.env.default({}),
     secrets: shared.secrets.default({}),
     artifacts: z.array(shared.fetch).default([]),
-    image: someText.optional(),
+    image: nonEmptyText.optional(),
     imageSemantics: shared.app.imageSemantics,
     hostUser: shared.app.hostUser,
     ...runOptions,
     docker: fields({
-      image: someText,
+      image: nonEmptyText,
       forcePullImage: flag.default(false),
       privileged: flag.default(false),
-      parameters: z.array(fields({ key: someText, value: text })).default([]),
+      parameters: z.array(fields({ key: nonEmptyText, value: text })).default([]),
     }).optional(),
     ucr: fields({
-      image: fields({ id: someText, kind: z.enum(['docker', 'appc']).optional(), forcePull: flag.default(false) }),
+      image: fields({ id: nonEmptyText, kind: z.enum(['docker', 'appc']).optional(), forcePull: flag.default(false) }),
       privileged: flag.optional(),
     }).optional(),
     volumes: z.array(shared.volume).default([]),
     networks: z.array(shared.network).default([]),
     placement: fields({
-      constraints: z.array(fields({ attribute: someText, operator: someText, value: text.optional() })).default([]),
+      constraints: z.array(fields({ attribute: nonEmptyText, operator: nonEmptyText, value: text.optional() })).default([]),
     }).optional(),
     restart: fields({
       policy: z.enum(['NEVER', 'ON_FAILURE']).default('NEVER'),
       activeDeadlineSeconds: seconds.optional(),
     }).optional(),
     retries: count.optional(),
-    timeout: span.optional(),
+    timeout: durationSeconds.optional(),
     maxLaunchDelay: seconds.default(3600),
     taskKillGracePeriodSeconds: amount.transform(Math.trunc).optional(),
     user: text.optional(),
-    role: someText.optional(),
+    role: nonEmptyText.optional(),
   });
   return fields({
-    id: z.string().max(MAX_LENGTH).regex(SEGMENT, JOB_ID_RULE),
+    id: z.string().max(MAX_APP_ID_LENGTH).regex(ID_SEGMENT_PATTERN, JOB_ID_RULE),
     description: text.optional(),
-    labels: texts.default({}),
+    labels: stringMap.default({}),
     dependencies: z.array(z.unknown()).max(0, NO_DEPENDENCIES).optional(),
     run,
     schedule: schedule.optional(),
@@ -79,7 +79,7 @@ function jobShape(kit: Kit) {
   });
 }
 
-export const sentJob = jobShape(lenient);
-export const jobInFile = jobShape(typoChecked);
+export const jobRequestSchema = jobSchema(lenient);
+export const jobInFile = jobSchema(typoChecked);
 
-export type JobJson = z.output<typeof sentJob>;
+export type JobJson = z.output<typeof jobRequestSchema>;

@@ -1,13 +1,13 @@
 /** Warnings about the keys of a job that have no effect, or another one than their author may expect. Pure. */
 import type { JobSpec } from '../jobs/job-spec.js';
 import { isAmbiguous } from '../jobs/schedule/cron-dialect.js';
-import { type JobJson, sentJob } from './job-shape.js';
+import { type JobJson, jobRequestSchema } from './job-shape.js';
 import { lacksValue } from './read-job.js';
 import { type SpecWarning, unknownKeyWarnings } from './warnings.js';
 
 /** `spec` is the job that the definition `json` results in. */
 export function jobWarnings(json: object, spec: JobSpec): SpecWarning[] {
-  const { data: job } = sentJob.safeParse({ ...json, id: spec.id });
+  const { data: job } = jobRequestSchema.safeParse({ ...json, id: spec.id });
   if (job === undefined) return [];
   return [...unknownKeyWarnings(json, job), ...runWarnings(job, spec), ...scheduleWarnings(job, spec)];
 }

@@ -1,8 +1,8 @@
 /** Validates an app's networks, ports and checks. Pure. */
 import type { AppNetwork, AppSpec, HealthCheck, PortMapping } from './app-spec.js';
-import type { Fault } from './spec-errors.js';
+import type { FieldError } from './spec-errors.js';
 
-export function* networkFaults({ networks, container }: Pick<AppSpec, 'networks' | 'container'>): Iterable<Fault> {
+export function* validateNetworks({ networks, container }: Pick<AppSpec, 'networks' | 'container'>): Iterable<FieldError> {
   const at = ['networks'];
   const modes = networks.map(({ mode }) => mode);
   const names = networks.flatMap(({ name }) => name ?? []);
@@ -19,26 +19,26 @@ export function* networkFaults({ networks, container }: Pick<AppSpec, 'networks'
     yield { at, why: 'a container of type DOCKER has one network' };
 }
 
-export function* portFaults({ portDefinitions, container, networks }: AppSpec): Iterable<Fault> {
+export function* validatePorts({ portDefinitions, container, networks }: AppSpec): Iterable<FieldError> {
   yield* sameNames(portDefinitions, ['portDefinitions']);
   const ports = portDefinitions.map(({ port }) => port).filter((port) => port !== 0);
   if (new Set(ports).size < ports.length) yield { at: ['portDefinitions'], why: 'a port is there twice' };
   const mappings = container?.portMappings ?? [];
   const at = ['container', 'portMappings'];
   yield* sameNames(mappings, at);
-  for (const [i, mapping] of mappings.entries()) yield* mappingFaults(mapping, networks, [...at, i]);
+  for (const [i, mapping] of mappings.entries()) yield* validateMapping(mapping, networks, [...at, i]);
 }
 
-function* sameNames(ports: readonly { readonly name?: string | undefined }[], at: Fault['at']): Iterable<Fault> {
+function* sameNames(ports: readonly { readonly name?: string | undefined }[], at: FieldError['at']): Iterable<FieldError> {
   const names = ports.flatMap(({ name }) => name ?? []);
   if (new Set(names).size < names.length) yield { at, why: 'two ports have the same name' };
 }
 
-function* mappingFaults(
+function* validateMapping(
   { hostPort, networkNames = [] }: PortMapping,
   networks: readonly AppNetwork[],
-  at: Fault['at'],
-): Iterable<Fault> {
+  at: FieldError['at'],
+): Iterable<FieldError> {
   const names = networks.flatMap(({ name }) => name ?? []);
   const unknown = networkNames.find((name) => !names.includes(name));
   if (unknown !== undefined) yield { at: [...at, 'networkNames'], why: `the app has no network "${unknown}"` };
@@ -51,13 +51,13 @@ function portCount({ container, portDefinitions }: AppSpec): number {
   return container?.portMappings?.length ?? portDefinitions.length;
 }
 
-export function* healthFaults(app: AppSpec): Iterable<Fault> {
+export function* validateHealthChecks(app: AppSpec): Iterable<FieldError> {
   const byAgent = app.healthChecks.filter(({ protocol }) => protocol.startsWith('MESOS_'));
   if (byAgent.length > 1) yield { at: ['healthChecks'], why: 'an app can have only one MESOS_* health check' };
-  for (const [i, check] of app.healthChecks.entries()) yield* checkFaults(check, app, ['healthChecks', i]);
+  for (const [i, check] of app.healthChecks.entries()) yield* validateHealthCheck(check, app, ['healthChecks', i]);
 }
 
-function* checkFaults(check: HealthCheck, app: AppSpec, at: Fault['at']): Iterable<Fault> {
+function* validateHealthCheck(check: HealthCheck, app: AppSpec, at: FieldError['at']): Iterable<FieldError> {
   const { command, ipProtocol, port, portIndex, protocol } = check;
   if (protocol === 'COMMAND') {
     if (command === undefined) yield { at, why: 'protocol COMMAND needs "command"' };
@@ -72,7 +72,7 @@ function* checkFaults(check: HealthCheck, app: AppSpec, at: Fault['at']): Iterab
     yield { at: [...at, 'ipProtocol'], why: 'IPv6 is for MESOS_* checks of containers of type DOCKER' };
 }
 
-export function* readinessFaults({ readinessChecks, portDefinitions, container }: AppSpec): Iterable<Fault> {
+export function* validateReadinessChecks({ readinessChecks, portDefinitions, container }: AppSpec): Iterable<FieldError> {
   if (readinessChecks.length > 1) yield { at: ['readinessChecks'], why: 'there may be one' };
   const names = (container?.portMappings ?? portDefinitions).map(({ name }) => name);
   for (const [i, { intervalSeconds, portName, timeoutSeconds }] of readinessChecks.entries()) {
@@ -83,7 +83,7 @@ export function* readinessFaults({ readinessChecks, portDefinitions, container }
   }
 }
 
-export function* informativeCheckFaults({ check, container }: AppSpec): Iterable<Fault> {
+export function* validateTaskCheck({ check, container }: AppSpec): Iterable<FieldError> {
   if (check === undefined) return;
   if (container?.type === 'DOCKER') yield { at: ['check'], why: 'containers of type DOCKER take "healthChecks" only' };
   const kinds = [check.http, check.tcp, check.exec].filter((kind) => kind !== undefined);

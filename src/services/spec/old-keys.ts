@@ -3,7 +3,7 @@
  * and `container.docker.portMappings`. They are accepted but never returned. Pure.
  */
 import type { AppJson } from './app-shape.js';
-import type { Fault, Place } from './spec-errors.js';
+import type { FieldError, FieldPath } from './spec-errors.js';
 
 type Container = NonNullable<AppJson['container']>;
 type Network = NonNullable<AppJson['networks']>[number];
@@ -11,9 +11,9 @@ type PortMapping = NonNullable<Container['portMappings']>[number];
 
 const ARCHIVE = /\.(?:tgz|tbz2|txz|gz|zip|tar(?:\.(?:gz|bz2|xz))?)$/;
 
-export function withNewKeys({ uris, ports, ipAddress, ...app }: AppJson): { app: AppJson; faults: readonly Fault[] } {
-  const faults: Fault[] = [];
-  const fail = (why: string, ...at: Place): void => void faults.push({ at, why });
+export function convertDeprecatedFields({ uris, ports, ipAddress, ...app }: AppJson): { app: AppJson; faults: readonly FieldError[] } {
+  const faults: FieldError[] = [];
+  const fail = (why: string, ...at: FieldPath): void => void faults.push({ at, why });
 
   const network = app.container?.docker?.network;
   const hasNetworks = (app.networks ?? []).length > 0;
@@ -72,7 +72,7 @@ function discoveredPorts(ipAddress: AppJson['ipAddress']): PortMapping[] {
 function newContainer(
   { docker, ...container }: Container,
   discovered: readonly PortMapping[],
-  fail: (why: string, ...at: Place) => void,
+  fail: (why: string, ...at: FieldPath) => void,
 ): Container {
   const { network: _network, credential: _credential, portMappings: old, ...image } = docker ?? {};
   const given = container.portMappings ?? [];

@@ -1,15 +1,15 @@
 /** Validates pods with the app rules, mapped to pod field paths, and with pod-specific rules. Pure. */
-import { MAX_LENGTH } from './app-id.js';
-import { faultsOfApp } from './app-rules.js';
+import { MAX_APP_ID_LENGTH } from './app-id.js';
+import { validateApp } from './app-rules.js';
 import type { AppSpec } from './app-spec.js';
 import { containerAsApp } from './pod-as-app.js';
 import type { PodJson } from './pod-shape.js';
 import type { Endpoint, PodCheck, PodCommand, PodContainer } from './pod-spec.js';
-import { residentChangeFaults } from './resident-rules.js';
-import type { Fault, Place } from './spec-errors.js';
+import { validateResidentChange } from './resident-rules.js';
+import type { FieldError, FieldPath } from './spec-errors.js';
 
 /** Maps an app field to the path of the equivalent pod field. */
-const IN_POD: Readonly<Record<string, Place>> = {
+const IN_POD: Readonly<Record<string, FieldPath>> = {
   id: ['id'],
   role: ['role'],
   env: ['environment'],
@@ -23,7 +23,7 @@ const IN_POD: Readonly<Record<string, Place>> = {
   unreachableStrategy: ['scheduling', 'unreachableStrategy'],
 };
 
-const IN_CONTAINER: Readonly<Record<string, Place>> = {
+const IN_CONTAINER: Readonly<Record<string, FieldPath>> = {
   cmd: ['exec', 'command', 'shell'],
   env: ['environment'],
   fetch: ['artifacts'],
@@ -34,19 +34,19 @@ const IN_CONTAINER: Readonly<Record<string, Place>> = {
 const IN_SANDBOX: ReadonlySet<string> = new Set(['containers', 'tasks', 'volumes']);
 
 /** Returns all validation errors. `app` is the converted `pod`, and `roles` are the roles that it may use. */
-export function faultsOfPod(pod: PodJson, app: AppSpec, roles: readonly string[]): readonly Fault[] {
+export function validatePod(pod: PodJson, app: AppSpec, roles: readonly string[]): readonly FieldError[] {
   const ofContainers = pod.containers.flatMap((container, i) =>
     [
-      ...moved(faultsOfApp({ ...containerAsApp(app, container), constraints: [] }, roles), IN_CONTAINER),
-      ...containerFaults(container, pod, app),
+      ...withPodPaths(validateApp({ ...containerAsApp(app, container), constraints: [] }, roles), IN_CONTAINER),
+      ...validatePodContainer(container, pod, app),
     ].map(({ at, why }) => ({ at: ['containers', i, ...at], why })),
   );
-  const ofApp = faultsOfApp(app, roles);
+  const ofApp = validateApp(app, roles);
   return [
-    ...moved(ofApp, IN_POD),
+    ...withPodPaths(ofApp, IN_POD),
     ...ofContainers,
-    ...wholeFaults(pod),
-    ...volumeFaults(pod),
+    ...validatePodFields(pod),
+    ...validateVolumes(pod),
     ...ofPersistent(ofApp, pod),
   ];
 }
@@ -55,8 +55,8 @@ export function faultsOfPod(pod: PodJson, app: AppSpec, roles: readonly string[]
  * Validates an update of a pod with persistent volumes. Only the total is reserved, so containers may change as long as
  * it stays the same.
  */
-export function podChangeFaults(app: AppSpec, before: AppSpec): readonly Fault[] {
-  return residentChangeFaults(app, before).map(({ at: [key, below], why }) => {
+export function validatePodChange(app: AppSpec, before: AppSpec): readonly FieldError[] {
+  return validateResidentChange(app, before).map(({ at: [key, below], why }) => {
     if (key === 'role') return { at: [key], why };
     if (below === 'volumes') return { at: [below], why };
     if (key === 'requirePorts') return { at: ['networks'], why };
@@ -69,7 +69,7 @@ export function podChangeFaults(app: AppSpec, before: AppSpec): readonly Fault[]
 }
 
 /** Maps errors in the app's `container.volumes`, which has only persistent volumes, to the pod's `volumes`. */
-function ofPersistent(faults: readonly Fault[], { volumes }: PodJson): Fault[] {
+function ofPersistent(faults: readonly FieldError[], { volumes }: PodJson): FieldError[] {
   const places = volumes.flatMap(({ persistent }, i) => (persistent === undefined ? [] : [i]));
   return faults.flatMap(({ at: [key, list, i, part = '', ...below], why }) => {
     const place = key === 'container' && list === 'volumes' ? places[Number(i)] : undefined;
@@ -83,21 +83,21 @@ function ofPersistent(faults: readonly Fault[], { volumes }: PodJson): Fault[] {
  * Maps app error paths to pod paths. Unmapped errors are dropped: the pod rules cover them, or they cannot occur in a
  * pod.
  */
-function moved(faults: readonly Fault[], places: Readonly<Record<string, Place>>): Fault[] {
+function withPodPaths(faults: readonly FieldError[], places: Readonly<Record<string, FieldPath>>): FieldError[] {
   return faults.flatMap(({ at: [key = '', ...below], why }) => {
     const place = places[key];
     return place === undefined ? [] : [{ at: [...place, ...below], why }];
   });
 }
 
-function* wholeFaults({ containers, instances, linuxInfo, scaling }: PodJson): Iterable<Fault> {
+function* validatePodFields({ containers, instances, linuxInfo, scaling }: PodJson): Iterable<FieldError> {
   const endpoints = containers.flatMap((container) => container.endpoints);
-  if (hasTwice(containers.map(({ name }) => name))) yield { at: ['containers'], why: 'container names must be unique' };
-  if (hasTwice(endpoints.map(({ name }) => name)))
+  if (hasDuplicates(containers.map(({ name }) => name))) yield { at: ['containers'], why: 'container names must be unique' };
+  if (hasDuplicates(endpoints.map(({ name }) => name)))
     yield { at: [], why: 'endpoint names must be unique across all containers' };
-  if (hasTwice(endpoints.flatMap(({ containerPort }) => containerPort ?? [])))
+  if (hasDuplicates(endpoints.flatMap(({ containerPort }) => containerPort ?? [])))
     yield { at: [], why: 'container ports must be unique across all containers' };
-  if (hasTwice(endpoints.flatMap(({ hostPort }) => hostPort || [])))
+  if (hasDuplicates(endpoints.flatMap(({ hostPort }) => hostPort || [])))
     yield { at: [], why: 'host ports must be unique across all containers' };
   if (instances !== undefined && scaling?.instances !== undefined)
     yield { at: ['instances'], why: 'it cannot stand beside "scaling", which says the same at length' };
@@ -105,8 +105,8 @@ function* wholeFaults({ containers, instances, linuxInfo, scaling }: PodJson): I
     yield { at: ['linuxInfo'], why: 'containers share neither IPC nor a seccomp profile: give it to each of them' };
 }
 
-function* volumeFaults({ containers, volumes }: PodJson): Iterable<Fault> {
-  if (hasTwice(volumes.map(({ name }) => name))) yield { at: ['volumes'], why: 'volume names must be unique' };
+function* validateVolumes({ containers, volumes }: PodJson): Iterable<FieldError> {
+  if (hasDuplicates(volumes.map(({ name }) => name))) yield { at: ['volumes'], why: 'volume names must be unique' };
   const mounted = new Set(containers.flatMap(({ volumeMounts }) => volumeMounts.map(({ name }) => name)));
   for (const [i, { host, name, persistent, secret }] of volumes.entries()) {
     const at = ['volumes', i];
@@ -118,13 +118,13 @@ function* volumeFaults({ containers, volumes }: PodJson): Iterable<Fault> {
   }
 }
 
-function* containerFaults(container: PodJson['containers'][number], pod: PodJson, app: AppSpec): Iterable<Fault> {
+function* validatePodContainer(container: PodJson['containers'][number], pod: PodJson, app: AppSpec): Iterable<FieldError> {
   const { endpoints, exec, image, linuxInfo, name, resourceLimits, volumeMounts } = container;
   // The pod id and container name are both part of the task id, which is used as a directory name.
-  if (app.id.length + name.length > MAX_LENGTH)
-    yield { at: ['name'], why: `together with the id of the pod it may have ${MAX_LENGTH} letters` };
+  if (app.id.length + name.length > MAX_APP_ID_LENGTH)
+    yield { at: ['name'], why: `together with the id of the pod it may have ${MAX_APP_ID_LENGTH} letters` };
   if (exec === undefined && image === undefined) yield { at: [], why: 'it needs "exec", or an "image" with a command' };
-  yield* commandFaults(exec?.command, ['exec', 'command']);
+  yield* validateCommand(exec?.command, ['exec', 'command']);
   if (image?.pullConfig !== undefined)
     yield {
       at: ['image', 'pullConfig'],
@@ -134,19 +134,19 @@ function* containerFaults(container: PodJson['containers'][number], pod: PodJson
     yield { at: ['resourceLimits'], why: 'resourceLimits cannot be defined if legacySharedCgroups is enabled' };
   if (linuxInfo?.ipcInfo?.mode === 'SHARE_PARENT')
     yield { at: ['linuxInfo', 'ipcInfo', 'mode'], why: 'containers of a pod share no IPC: it must be PRIVATE' };
-  for (const [i, endpoint] of endpoints.entries()) yield* endpointFaults(endpoint, pod, ['endpoints', i]);
+  for (const [i, endpoint] of endpoints.entries()) yield* validateEndpoint(endpoint, pod, ['endpoints', i]);
   for (const [i, mount] of volumeMounts.entries())
     if (!pod.volumes.some((volume) => volume.name === mount.name))
       yield { at: ['volumeMounts', i, 'name'], why: 'Referenced Volume in VolumeMount should exist' };
-  for (const key of ['healthCheck', 'check'] as const) yield* checkFaults(container[key], container, [key]);
+  for (const key of ['healthCheck', 'check'] as const) yield* validateCheck(container[key], container, [key]);
 }
 
-function* commandFaults(command: PodCommand | undefined, at: Place): Iterable<Fault> {
+function* validateCommand(command: PodCommand | undefined, at: FieldPath): Iterable<FieldError> {
   if (command !== undefined && (command.shell === undefined) === (command.argv === undefined))
     yield { at, why: 'it needs one of "shell" and "argv"' };
 }
 
-function* endpointFaults(endpoint: Endpoint, { networks = [] }: PodJson, at: Place): Iterable<Fault> {
+function* validateEndpoint(endpoint: Endpoint, { networks = [] }: PodJson, at: FieldPath): Iterable<FieldError> {
   const { containerPort, hostPort, networkNames = [], protocol } = endpoint;
   const names = networks.flatMap(({ mode, name }) => (mode === 'container' ? [name] : []));
   // Marathon accepts the key if the host network is only the default.
@@ -154,7 +154,7 @@ function* endpointFaults(endpoint: Endpoint, { networks = [] }: PodJson, at: Pla
     yield { at: [...at, 'containerPort'], why: 'is not allowed when using host-mode networking' };
   if (containerPort === undefined && names.length > 0)
     yield { at: [...at, 'containerPort'], why: 'is required when using container-mode networking' };
-  if (hasTwice(protocol))
+  if (hasDuplicates(protocol))
     yield { at: [...at, 'protocol'], why: 'Duplicate protocols within the same endpoint are not allowed' };
   const unknown = networkNames.find((name) => !names.includes(name));
   if (unknown !== undefined) yield { at: [...at, 'networkNames'], why: `the pod has no network "${unknown}"` };
@@ -162,7 +162,7 @@ function* endpointFaults(endpoint: Endpoint, { networks = [] }: PodJson, at: Pla
     yield { at, why: 'with several networks a port of the agent needs "networkNames" with the one it leads to' };
 }
 
-function* checkFaults(check: PodCheck | undefined, { endpoints }: PodContainer, at: Place): Iterable<Fault> {
+function* validateCheck(check: PodCheck | undefined, { endpoints }: PodContainer, at: FieldPath): Iterable<FieldError> {
   if (check === undefined) return;
   if ([check.http, check.tcp, check.exec].filter((kind) => kind !== undefined).length !== 1)
     yield { at, why: 'it needs one of "http", "tcp" and "exec"' };
@@ -171,7 +171,7 @@ function* checkFaults(check: PodCheck | undefined, { endpoints }: PodContainer, 
     if (wanted !== undefined && !endpoints.some(({ name }) => name === wanted))
       yield { at: [...at, kind, 'endpoint'], why: `no endpoint of this container is called "${wanted}"` };
   }
-  yield* commandFaults(check.exec?.command, [...at, 'exec', 'command']);
+  yield* validateCommand(check.exec?.command, [...at, 'exec', 'command']);
   if (check.timeoutSeconds >= check.intervalSeconds)
     yield {
       at: [...at, 'timeoutSeconds'],
@@ -179,6 +179,6 @@ function* checkFaults(check: PodCheck | undefined, { endpoints }: PodContainer, 
     };
 }
 
-function hasTwice(items: readonly unknown[]): boolean {
+function hasDuplicates(items: readonly unknown[]): boolean {
   return new Set(items).size < items.length;
 }

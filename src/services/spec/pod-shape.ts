@@ -1,7 +1,7 @@
 /** Schema of Marathon's pod JSON. Pods have no partial updates, so defaults are applied here. Pure. */
 import { z } from 'zod';
-import { appShape, DEFAULT_DELAY_SECONDS } from './app-shape.js';
-import { amount, anyCase, count, flag, type Kit, lenient, port, seconds, someText, text, texts } from './shape.js';
+import { appSchemas, DEFAULT_DELAY_SECONDS } from './app-shape.js';
+import { amount, anyCase, count, flag, type SchemaFactory, lenient, port, seconds, nonEmptyText, text, stringMap } from './shape.js';
 
 const MAX_CONTAINERS = 100;
 
@@ -10,13 +10,13 @@ const name = z
   .max(63)
   .regex(/^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/, 'a name has a to z, 0 to 9 and "-" between them');
 const user = text.transform((given) => given || undefined).optional();
-const path = someText.max(1024);
+const path = nonEmptyText.max(1024);
 
 /** Returns the pod's field schemas. `size` is the schema for sizes in MB. */
-export function podShape(kit: Kit, size: z.ZodType<number> = amount) {
+export function podSchemas(kit: SchemaFactory, size: z.ZodType<number> = amount) {
   const { fields } = kit;
-  const { app, env, fetch, linuxInfo, persistent } = appShape(kit);
-  const command = fields({ shell: someText.optional(), argv: z.array(text).min(1).optional() });
+  const { app, env, fetch, linuxInfo, persistent } = appSchemas(kit);
+  const command = fields({ shell: nonEmptyText.optional(), argv: z.array(text).min(1).optional() });
 
   const check = {
     http: fields({
@@ -35,9 +35,9 @@ export function podShape(kit: Kit, size: z.ZodType<number> = amount) {
     name,
     containerPort: port.min(1).optional(),
     hostPort: port.optional(),
-    protocol: z.array(someText).min(1).default(['tcp']),
-    labels: texts.optional(),
-    networkNames: z.array(someText).optional(),
+    protocol: z.array(nonEmptyText).min(1).default(['tcp']),
+    labels: stringMap.optional(),
+    networkNames: z.array(nonEmptyText).optional(),
   });
 
   const container = fields({
@@ -55,8 +55,8 @@ export function podShape(kit: Kit, size: z.ZodType<number> = amount) {
       kind: anyCase(['DOCKER']).default('DOCKER'),
       id: path,
       forcePull: flag.optional(),
-      pullConfig: fields({ secret: someText }).optional(),
-      labels: texts.optional(),
+      pullConfig: fields({ secret: nonEmptyText }).optional(),
+      labels: stringMap.optional(),
     }).optional(),
     environment: env.default({}),
     user,
@@ -68,7 +68,7 @@ export function podShape(kit: Kit, size: z.ZodType<number> = amount) {
     check: fields(check).optional(),
     volumeMounts: z.array(fields({ name, mountPath: path, readOnly: flag.optional() })).default([]),
     artifacts: z.array(fetch).default([]),
-    labels: texts.default({}),
+    labels: stringMap.default({}),
     lifecycle: fields({ killGracePeriodSeconds: amount.optional() }).optional(),
     tty: app.tty,
     linuxInfo: linuxInfo.optional(),
@@ -77,7 +77,7 @@ export function podShape(kit: Kit, size: z.ZodType<number> = amount) {
   const wholeSize = size.transform(Math.ceil).pipe(count);
   const volume = fields({
     name,
-    host: someText.optional(),
+    host: nonEmptyText.optional(),
     persistent: fields({ ...persistent, size: wholeSize, maxSize: wholeSize.optional() }).optional(),
     secret: text.optional(),
   });
@@ -90,7 +90,7 @@ export function podShape(kit: Kit, size: z.ZodType<number> = amount) {
     }).optional(),
     upgrade: app.upgradeStrategy,
     placement: fields({
-      constraints: z.array(fields({ fieldName: someText, operator: someText, value: text.optional() })).optional(),
+      constraints: z.array(fields({ fieldName: nonEmptyText, operator: nonEmptyText, value: text.optional() })).optional(),
       acceptedResourceRoles: app.acceptedResourceRoles,
     }).optional(),
     killSelection: app.killSelection,
@@ -98,7 +98,7 @@ export function podShape(kit: Kit, size: z.ZodType<number> = amount) {
   });
 
   return {
-    id: someText,
+    id: nonEmptyText,
     labels: app.labels,
     user,
     environment: app.env,
@@ -126,6 +126,6 @@ export function podShape(kit: Kit, size: z.ZodType<number> = amount) {
 }
 
 /** The lenient pod schema for API requests. */
-export const sentPod = lenient.fields(podShape(lenient));
+export const podRequestSchema = lenient.fields(podSchemas(lenient));
 
-export type PodJson = z.output<typeof sentPod>;
+export type PodJson = z.output<typeof podRequestSchema>;

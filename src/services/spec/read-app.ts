@@ -6,18 +6,18 @@
 import { type CallerDefaults, effectiveDefaults, recordDefaults } from './account-defaults.js';
 import { absoluteId } from './app-id.js';
 import { rolesFor } from './app-roles.js';
-import { faultsOfApp } from './app-rules.js';
-import { type AppJson, sent } from './app-shape.js';
+import { validateApp } from './app-rules.js';
+import { type AppJson, appRequestSchema } from './app-shape.js';
 import type { AppSpec } from './app-spec.js';
 import { isOnHostNetwork } from './app-traits.js';
 import { completeApp } from './complete-app.js';
 import { appWarnings } from './definition-warnings.js';
 import { requestedImageSettings, validateImageLabels, withoutImageLabels } from './image-labels.js';
 import { defaultUserFor, hasDockerSemantics, resolveImageSettings, validateImageSettings } from './image-semantics.js';
-import { withNewKeys } from './old-keys.js';
-import { residentChangeFaults } from './resident-rules.js';
-import { readShape } from './shape.js';
-import { type Fault, SpecErrors } from './spec-errors.js';
+import { convertDeprecatedFields } from './old-keys.js';
+import { validateResidentChange } from './resident-rules.js';
+import { parseWithSchema } from './shape.js';
+import { type FieldError, SpecErrors } from './spec-errors.js';
 import { withoutStatusKeys } from './status-keys.js';
 import { keepStoredForm } from './stored-form.js';
 import { type OnWarnings, unknownKeyWarnings } from './warnings.js';
@@ -43,13 +43,13 @@ const UNCHECKED_SECONDS = 10;
 export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecErrors {
   const { existing, isPartial, base = '/', enforceRole = false } = options;
   const defaults = effectiveDefaults(options.defaults, existing);
-  const read = readShape<AppJson>(sent, json);
-  if (isFaults(read)) return new SpecErrors('type', read);
+  const read = parseWithSchema<AppJson>(appRequestSchema, json);
+  if (isErrorList(read)) return new SpecErrors('type', read);
   const id = options.id ?? read.id ?? existing?.id;
   if (id === undefined) return new SpecErrors('type', [{ at: ['id'], why: 'it is missing' }]);
-  const { app, faults } = withNewKeys(read);
+  const { app, faults } = convertDeprecatedFields(read);
   const isMerged = isPartial && existing !== undefined;
-  const whole = isMerged ? { ...keptFor(app, existing), ...app } : app;
+  const whole = isMerged ? { ...inheritedFields(app, existing), ...app } : app;
   const isResident = whole.container?.volumes.some(({ persistent }) => persistent !== undefined) === true;
   const { role, roles } = rolesFor(absoluteId(id, base), whole, {
     enforceRole,
@@ -72,10 +72,10 @@ export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecE
   };
   const all = [
     ...faults,
-    ...faultsOfApp(spec, roles),
+    ...validateApp(spec, roles),
     ...validateImageLabels(app.labels),
     ...validateImageSettings(app, spec, { at: [], parametersAt: ['container', 'docker', 'parameters'] }),
-    ...(existing ? residentChangeFaults(spec, existing) : []),
+    ...(existing ? validateResidentChange(spec, existing) : []),
   ];
   if (all.length > 0) return new SpecErrors('rule', all);
   options.onWarnings?.([...unknownKeyWarnings(withoutStatusKeys(json as object), read), ...appWarnings(read, spec)]);
@@ -88,7 +88,7 @@ function listsHostPortsOnly(spec: AppSpec, existing: AppSpec | undefined): boole
   return lacksHostPort(spec) && (!lacksHostPort(existing) || existing?.listsHostPortsOnly === true);
 }
 
-function isFaults(read: AppJson | readonly Fault[]): read is readonly Fault[] {
+function isErrorList(read: AppJson | readonly FieldError[]): read is readonly FieldError[] {
   return Array.isArray(read);
 }
 
@@ -111,7 +111,7 @@ export function rolloutOf(
  * Returns the fields that a partial update inherits. A new `cmd` or `args` replaces both, and port definitions survive
  * only on the host network.
  */
-function keptFor(given: AppJson, existing: AppSpec): AppJson {
+function inheritedFields(given: AppJson, existing: AppSpec): AppJson {
   const { args, cmd, portDefinitions, ...others } = existing as unknown as AppJson;
   const isCommandGiven = given.cmd !== undefined || (given.args ?? []).length > 0;
   return {

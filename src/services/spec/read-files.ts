@@ -11,9 +11,9 @@ import { foreignFormatError } from './foreign-formats.js';
 import { jobInFile } from './job-shape.js';
 import { completeJob } from './read-job.js';
 import { readAppOrPod } from './read-pod.js';
-import { MISSING, readWritten } from './shape.js';
-import { type Expanded, expandApp, expandPod } from './short-forms.js';
-import { type Fault, isSpecErrors, type Place } from './spec-errors.js';
+import { MISSING, parseWithCoercion } from './shape.js';
+import { type ExpandedDefinition, expandApp, expandPod } from './short-forms.js';
+import { type FieldError, isSpecErrors, type FieldPath } from './spec-errors.js';
 import { withoutStatusKeys } from './status-keys.js';
 import { type SpecWarning, unknownKeyWarnings, warningsAt } from './warnings.js';
 
@@ -21,17 +21,17 @@ type Json = Readonly<Record<string, unknown>>;
 
 export type Definition =
   /** `json` is the API request body, with an absolute id. A pod is an app with `containers`. */
-  | { readonly kind: 'app'; readonly id: string; readonly json: Json; readonly at: Place }
-  | { readonly kind: 'job'; readonly id: string; readonly json: Json; readonly at: Place };
+  | { readonly kind: 'app'; readonly id: string; readonly json: Json; readonly at: FieldPath }
+  | { readonly kind: 'job'; readonly id: string; readonly json: Json; readonly at: FieldPath };
 
 export interface ReadFile {
   readonly definitions: readonly Definition[];
-  readonly faults: readonly Fault[];
+  readonly faults: readonly FieldError[];
   readonly warnings: readonly SpecWarning[];
 }
 
-/** Parses a document. `textAt` returns the source text of a scalar, as for `readWritten`. */
-export function readDocument(value: unknown, textAt: (place: Place) => string | undefined): ReadFile {
+/** Parses a document. `textAt` returns the source text of a scalar, as for `parseWithCoercion`. */
+export function readDocument(value: unknown, textAt: (place: FieldPath) => string | undefined): ReadFile {
   const reader = new DocumentReader(textAt);
   reader.read(value, [], '/', []);
   return reader;
@@ -41,16 +41,16 @@ const MAX_DEPTH = 50;
 
 class DocumentReader implements ReadFile {
   readonly definitions: Definition[] = [];
-  readonly faults: Fault[] = [];
+  readonly faults: FieldError[] = [];
   readonly warnings: SpecWarning[] = [];
-  readonly #textAt: (place: Place) => string | undefined;
+  readonly #textAt: (place: FieldPath) => string | undefined;
 
-  constructor(textAt: (place: Place) => string | undefined) {
+  constructor(textAt: (place: FieldPath) => string | undefined) {
     this.#textAt = textAt;
   }
 
   /** Parses a definition or a list. `dependencies` are inherited from the enclosing groups. */
-  read(value: unknown, at: Place, base: string, dependencies: readonly string[]): void {
+  read(value: unknown, at: FieldPath, base: string, dependencies: readonly string[]): void {
     if (at.length > MAX_DEPTH) this.faults.push({ at, why: 'groups go too deep' });
     else if (Array.isArray(value))
       for (const [i, item] of value.entries()) this.read(item, [...at, i], base, dependencies);
@@ -59,7 +59,7 @@ class DocumentReader implements ReadFile {
     else this.#readObject(value, at, base, dependencies);
   }
 
-  #readObject(value: object, at: Place, base: string, dependencies: readonly string[]): void {
+  #readObject(value: object, at: FieldPath, base: string, dependencies: readonly string[]): void {
     const foreign = foreignFormatError(value);
     if (foreign !== undefined) this.faults.push({ at, why: foreign });
     // A response of /v2/groups lists the status of each pod, which contains its definition.
@@ -70,8 +70,8 @@ class DocumentReader implements ReadFile {
     else this.#readApp(withoutStatusKeys(value), at, base, dependencies);
   }
 
-  #shape<Read>(shape: z.ZodType<Read>, value: unknown, at: Place): Read | undefined {
-    const read = readWritten(shape, value, (place) => this.#textAt([...at, ...place]));
+  #shape<Read>(shape: z.ZodType<Read>, value: unknown, at: FieldPath): Read | undefined {
+    const read = parseWithCoercion(shape, value, (place) => this.#textAt([...at, ...place]));
     if (Array.isArray(read)) {
       this.#fail(read, at);
       return undefined;
@@ -80,11 +80,11 @@ class DocumentReader implements ReadFile {
     return read as Read;
   }
 
-  #warn(warnings: readonly SpecWarning[], at: Place): void {
+  #warn(warnings: readonly SpecWarning[], at: FieldPath): void {
     for (const warning of warningsAt(at, warnings)) this.warnings.push(warning);
   }
 
-  #fail(faults: readonly Fault[], at: Place, origins?: ReadonlyMap<string, string>): void {
+  #fail(faults: readonly FieldError[], at: FieldPath, origins?: ReadonlyMap<string, string>): void {
     for (const { at: below, why } of faults) {
       const short = origins?.get(String(below[0]));
       // The position of an absent key is that of its parent, so the message has to name the key.
@@ -93,7 +93,7 @@ class DocumentReader implements ReadFile {
     }
   }
 
-  #readGroup(value: unknown, at: Place, base: string, before: readonly string[]): void {
+  #readGroup(value: unknown, at: FieldPath, base: string, before: readonly string[]): void {
     const group = this.#shape(groupInFile, value, at);
     if (group === undefined) return;
     const id = absoluteId(group.id, base);
@@ -107,7 +107,7 @@ class DocumentReader implements ReadFile {
     this.read(group.groups ?? [], [...at, 'groups'], id, dependencies);
   }
 
-  #readApp(value: Json, at: Place, base: string, before: readonly string[]): void {
+  #readApp(value: Json, at: FieldPath, base: string, before: readonly string[]): void {
     const shape = Array.isArray(value.ports) ? appWithPortList : appWithNamedPorts;
     const written = this.#shape<AppInFile>(shape as z.ZodType<AppInFile>, value, at);
     if (written === undefined) return;
@@ -116,12 +116,12 @@ class DocumentReader implements ReadFile {
   }
 
   /** Parses a pod. `dependencies` is always set, because omitting it would keep the existing ones. */
-  #readPod(value: unknown, at: Place, base: string, before: readonly string[]): void {
+  #readPod(value: unknown, at: FieldPath, base: string, before: readonly string[]): void {
     const written = this.#shape(podInFile, value, at);
     if (written !== undefined) this.#add(expandPod(written), idsOf(written, base, before), at);
   }
 
-  #add({ faults, json, origins }: Expanded, ids: Json & { readonly id: string }, at: Place): void {
+  #add({ faults, json, origins }: ExpandedDefinition, ids: Json & { readonly id: string }, at: FieldPath): void {
     const app = { ...json, ...ids };
     const spec = readAppOrPod(app, { isPartial: false, onWarnings: (warnings) => this.#warn(warnings, at) });
     this.#fail(faults, at);
@@ -129,7 +129,7 @@ class DocumentReader implements ReadFile {
     this.definitions.push({ kind: 'app', id: ids.id, json: app, at });
   }
 
-  #readJob(value: unknown, at: Place): void {
+  #readJob(value: unknown, at: FieldPath): void {
     const job = this.#shape(jobInFile, value, at);
     if (job === undefined) return;
     const spec = completeJob(job);

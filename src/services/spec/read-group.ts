@@ -4,25 +4,25 @@
  */
 import { z } from 'zod';
 import type { CallerDefaults } from './account-defaults.js';
-import { absoluteId, faultOfGroupId, isWithin, parentOf, segmentsOf } from './app-id.js';
-import { faultsOfApp } from './app-rules.js';
+import { absoluteId, validateGroupId, isWithin, parentOf, segmentsOf } from './app-id.js';
+import { validateApp } from './app-rules.js';
 import type { AppSpec } from './app-spec.js';
 import { groupDependencyWarnings } from './definition-warnings.js';
 import { readApp } from './read-app.js';
-import { amount, flag, lenient, readShape, someText, text } from './shape.js';
-import { type Fault, isSpecErrors, type Place, SpecErrors } from './spec-errors.js';
+import { amount, flag, lenient, parseWithSchema, nonEmptyText, text } from './shape.js';
+import { type FieldError, isSpecErrors, type FieldPath, SpecErrors } from './spec-errors.js';
 import { isEmpty, type OnWarnings, type SpecWarning, unknownKeyWarnings, warningsAt } from './warnings.js';
 
 /** The stored settings of a group. A group without them is only an id prefix. */
-export interface GroupNote {
+export interface GroupSettings {
   readonly id: string;
   readonly dependencies: readonly string[];
   readonly enforceRole: boolean;
 }
 
-export interface GroupsNow {
+export interface ReadGroupContext {
   readonly apps: ReadonlyMap<string, AppSpec>;
-  readonly groups: ReadonlyMap<string, GroupNote>;
+  readonly groups: ReadonlyMap<string, GroupSettings>;
   readonly defaults?: CallerDefaults | undefined;
   /** The current version of the group that the request addresses. A tree with this version is a response that is being sent back. */
   readonly version?: string | undefined;
@@ -34,13 +34,13 @@ export type GroupUpdate =
   | {
       readonly kind: 'tree';
       readonly apps: ReadonlyMap<string, AppSpec | null>;
-      readonly groups: ReadonlyMap<string, GroupNote | null>;
+      readonly groups: ReadonlyMap<string, GroupSettings | null>;
     }
   /** A rollback to the given version. */
   | { readonly kind: 'version'; readonly version: string };
 
-export const sentGroup = lenient.fields({
-  id: someText.optional(),
+export const groupRequestSchema = lenient.fields({
+  id: nonEmptyText.optional(),
   apps: z.array(z.unknown()).optional(),
   groups: z.array(z.unknown()).optional(),
   pods: z.unknown().optional(),
@@ -50,13 +50,13 @@ export const sentGroup = lenient.fields({
   enforceRole: flag.optional(),
 });
 
-type GroupJson = z.output<typeof sentGroup>;
+type GroupJson = z.output<typeof groupRequestSchema>;
 
 const MAX_DEPTH = 50;
 
 /** Parses a group update. `base` resolves a relative id, and is the target group if the JSON has no id. */
-export function readGroup(json: unknown, base: string, now: GroupsNow): GroupUpdate | SpecErrors {
-  const read = readShape<GroupJson>(sentGroup, json);
+export function readGroup(json: unknown, base: string, now: ReadGroupContext): GroupUpdate | SpecErrors {
+  const read = parseWithSchema<GroupJson>(groupRequestSchema, json);
   if (Array.isArray(read)) return new SpecErrors('type', read);
   const { id: _id, pods: _pods, scaleBy, version: named, ...others } = read as GroupJson;
   const isSentBack = named !== undefined && named === now.version && Object.keys(others).length > 0;
@@ -80,29 +80,29 @@ function groupWarnings(json: unknown, group: GroupJson, id: string): SpecWarning
 }
 
 class TreeReader {
-  readonly #now: GroupsNow;
+  readonly #now: ReadGroupContext;
   readonly #isSentBack: boolean;
   readonly #apps = new Map<string, AppSpec | null>();
-  readonly #groups = new Map<string, GroupNote | null>();
+  readonly #groups = new Map<string, GroupSettings | null>();
   /** The member ids that the request lists, by parent group. */
   readonly #appsOf = new Map<string, ReadonlySet<string>>();
   readonly #groupsOf = new Map<string, ReadonlySet<string>>();
-  readonly #typeFaults: Fault[] = [];
-  readonly #ruleFaults: Fault[] = [];
+  readonly #typeErrors: FieldError[] = [];
+  readonly #ruleErrors: FieldError[] = [];
 
-  constructor(now: GroupsNow, isSentBack: boolean) {
+  constructor(now: ReadGroupContext, isSentBack: boolean) {
     this.#isSentBack = isSentBack;
     this.#now = now;
   }
 
   result(): GroupUpdate | SpecErrors {
-    if (this.#typeFaults.length > 0) return new SpecErrors('type', this.#typeFaults);
+    if (this.#typeErrors.length > 0) return new SpecErrors('type', this.#typeErrors);
     this.#dropUnnamed();
     const withApps = this.#groupsWithApps();
     for (const [id, spec] of this.#apps)
       if (spec !== null && withApps.has(id))
-        this.#ruleFaults.push({ at: ['apps'], why: `${id} is a group, which no app can be` });
-    if (this.#ruleFaults.length > 0) return new SpecErrors('rule', this.#ruleFaults);
+        this.#ruleErrors.push({ at: ['apps'], why: `${id} is a group, which no app can be` });
+    if (this.#ruleErrors.length > 0) return new SpecErrors('rule', this.#ruleErrors);
     return { kind: 'tree', apps: this.#apps, groups: this.#groups };
   }
 
@@ -111,22 +111,22 @@ class TreeReader {
       if (app.id === id || !isWithin(app.id, id) || app.pod !== undefined) continue;
       const scaled = { ...app, instances: Math.ceil(app.instances * factor) };
       this.#apps.set(app.id, scaled);
-      for (const { at, why } of faultsOfApp(scaled, [app.role]))
+      for (const { at, why } of validateApp(scaled, [app.role]))
         if (at[0] === 'instances')
-          this.#ruleFaults.push({ at: ['scaleBy'], why: `${app.id} would have ${scaled.instances} instances: ${why}` });
+          this.#ruleErrors.push({ at: ['scaleBy'], why: `${app.id} would have ${scaled.instances} instances: ${why}` });
     }
   }
 
-  read(json: unknown, base: string, at: Place, depth: number): string {
-    const read = readShape<GroupJson>(sentGroup, json);
+  read(json: unknown, base: string, at: FieldPath, depth: number): string {
+    const read = parseWithSchema<GroupJson>(groupRequestSchema, json);
     if (Array.isArray(read)) {
-      this.#typeFaults.push(...read.map((fault: Fault) => ({ ...fault, at: [...at, ...fault.at] })));
+      this.#typeErrors.push(...read.map((fault: FieldError) => ({ ...fault, at: [...at, ...fault.at] })));
       return base;
     }
     const { apps, dependencies, enforceRole, groups, id: written, scaleBy, version } = read as GroupJson;
     const id = absoluteId(written ?? '', base);
-    const fail = (why: string, ...below: Place): void => void this.#ruleFaults.push({ at: [...at, ...below], why });
-    const why = depth > MAX_DEPTH ? 'groups go too deep' : faultOfGroupId(id);
+    const fail = (why: string, ...below: FieldPath): void => void this.#ruleErrors.push({ at: [...at, ...below], why });
+    const why = depth > MAX_DEPTH ? 'groups go too deep' : validateGroupId(id);
     if (why !== undefined) fail(why, 'id');
     if (depth > 0 && written === undefined) fail('it is missing', 'id');
     if (depth > 0 && parentOf(id) !== base) fail(`it is not a group of ${base}`, 'id');
@@ -144,7 +144,7 @@ class TreeReader {
     return id;
   }
 
-  #warn(at: Place, warnings: readonly SpecWarning[]): void {
+  #warn(at: FieldPath, warnings: readonly SpecWarning[]): void {
     this.#now.onWarnings?.(warningsAt(at, warnings));
   }
 
@@ -152,13 +152,13 @@ class TreeReader {
   #note(
     id: string,
     { dependencies, enforceRole }: Pick<GroupJson, 'dependencies' | 'enforceRole'>,
-    fail: (why: string, ...below: Place) => void,
+    fail: (why: string, ...below: FieldPath) => void,
   ): boolean {
     const [top] = segmentsOf(id);
     const isTop = top !== undefined && id === `/${top}`;
     if (enforceRole === true && !isTop) fail('only groups at the top have a role', 'enforceRole');
     const before = this.#now.groups.get(id);
-    const note: GroupNote = {
+    const note: GroupSettings = {
       id,
       dependencies: dependencies?.map((dependency) => absoluteId(dependency, id)) ?? before?.dependencies ?? [],
       enforceRole: enforceRole ?? before?.enforceRole ?? false,
@@ -170,7 +170,7 @@ class TreeReader {
     return isTop ? note.enforceRole : (ofTop?.enforceRole ?? false);
   }
 
-  #readApps(id: string, apps: readonly unknown[], at: Place, enforceRole: boolean): void {
+  #readApps(id: string, apps: readonly unknown[], at: FieldPath, enforceRole: boolean): void {
     const named = new Set<string>();
     for (const [i, json] of apps.entries()) {
       const place = [...at, 'apps', i];
@@ -185,12 +185,12 @@ class TreeReader {
       });
       if (isSpecErrors(app)) {
         const faults = app.faults.map((fault) => ({ ...fault, at: [...place, ...fault.at] }));
-        (app.kind === 'type' ? this.#typeFaults : this.#ruleFaults).push(...faults);
+        (app.kind === 'type' ? this.#typeErrors : this.#ruleErrors).push(...faults);
         continue;
       }
-      if (parentOf(app.id) !== id) this.#ruleFaults.push({ at: [...place, 'id'], why: `it is not an app of ${id}` });
+      if (parentOf(app.id) !== id) this.#ruleErrors.push({ at: [...place, 'id'], why: `it is not an app of ${id}` });
       if (named.has(app.id) && JSON.stringify(this.#apps.get(app.id)) !== JSON.stringify(app))
-        this.#ruleFaults.push({ at: [...place, 'id'], why: `${app.id} is there twice` });
+        this.#ruleErrors.push({ at: [...place, 'id'], why: `${app.id} is there twice` });
       named.add(app.id);
       this.#apps.set(app.id, app);
     }

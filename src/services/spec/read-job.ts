@@ -5,17 +5,17 @@ import { dialectToStore } from '../jobs/schedule/cron-dialect.js';
 import { type CallerDefaults, effectiveDefaults, recordDefaults } from './account-defaults.js';
 import type { AppContainer, Constraint } from './app-spec.js';
 import { constraintOf, volumeOf } from './complete-app.js';
-import { faultOfConstraint } from './constraint-rules.js';
+import { validateConstraint } from './constraint-rules.js';
 import { requestedImageSettings, validateImageLabels, withoutImageLabels } from './image-labels.js';
 import { validateJobImage, withJobImage } from './job-image.js';
-import { type JobJson, sentJob } from './job-shape.js';
-import { networkFaults } from './network-rules.js';
-import { readShape } from './shape.js';
-import { type Fault, SpecErrors } from './spec-errors.js';
+import { type JobJson, jobRequestSchema } from './job-shape.js';
+import { validateNetworks } from './network-rules.js';
+import { parseWithSchema } from './shape.js';
+import { type FieldError, SpecErrors } from './spec-errors.js';
 
 /** `existing` is the run of the job that this definition replaces. */
 export function readJob(json: unknown, ofCaller?: CallerDefaults, existing?: RunSpec): JobSpec | SpecErrors {
-  const read = readShape<JobJson>(sentJob, json);
+  const read = parseWithSchema<JobJson>(jobRequestSchema, json);
   if (Array.isArray(read)) return new SpecErrors('type', read);
   const defaults = effectiveDefaults(ofCaller, existing);
   const spec = completeJob(read as JobJson, defaults, existing);
@@ -34,7 +34,7 @@ export function completeJob(job: JobJson, defaults: CallerDefaults = {}, existin
     run: withJobImage(runOf(job.run, defaults), requested, existing, defaults),
     schedules: all.map(scheduleOf),
   };
-  const faults = [...faultsOf(job, spec), ...validateImageLabels(job.labels), ...validateJobImage(job.run, spec.run)];
+  const faults = [...validateJob(job, spec), ...validateImageLabels(job.labels), ...validateJobImage(job.run, spec.run)];
   return faults.length === 0 ? spec : new SpecErrors('rule', faults);
 }
 
@@ -100,7 +100,7 @@ function scheduleOf(schedule: NonNullable<JobJson['schedule']>, index: number): 
   };
 }
 
-function* faultsOf({ run, schedule, schedules }: JobJson, spec: JobSpec): Iterable<Fault> {
+function* validateJob({ run, schedule, schedules }: JobJson, spec: JobSpec): Iterable<FieldError> {
   if (schedule !== undefined && schedules !== undefined)
     yield { at: ['schedule'], why: 'it cannot stand beside "schedules", which says the same at length' };
   const scheduleIds = new Set<string>();
@@ -108,9 +108,9 @@ function* faultsOf({ run, schedule, schedules }: JobJson, spec: JobSpec): Iterab
     if (scheduleIds.has(id)) yield { at: ['schedules', i, 'id'], why: `another schedule has the id "${id}"` };
     scheduleIds.add(id);
   }
-  for (const { at, why } of networkFaults(spec.run)) yield { at: ['run', ...at], why };
+  for (const { at, why } of validateNetworks(spec.run)) yield { at: ['run', ...at], why };
   for (const [i, constraint] of (run.placement?.constraints ?? []).entries()) {
-    const why = lacksValue(constraint) ? undefined : faultOfConstraint(placementOf(constraint));
+    const why = lacksValue(constraint) ? undefined : validateConstraint(placementOf(constraint));
     if (why !== undefined) yield { at: ['run', 'placement', 'constraints', i], why };
   }
   const images = [run.image, run.docker, run.ucr].filter((image) => image !== undefined);

@@ -8,12 +8,12 @@ import { isOnHostNetwork } from './app-traits.js';
 import { completeApp, persistentOf } from './complete-app.js';
 import { podWarnings } from './definition-warnings.js';
 import { podAsApp } from './pod-as-app.js';
-import { faultsOfPod, podChangeFaults } from './pod-rules.js';
-import { type PodJson, sentPod } from './pod-shape.js';
+import { validatePod, validatePodChange } from './pod-rules.js';
+import { type PodJson, podRequestSchema } from './pod-shape.js';
 import type { PodContainer } from './pod-spec.js';
 import { type ReadAppOptions, readApp, rolloutOf } from './read-app.js';
-import { readShape } from './shape.js';
-import { type Fault, SpecErrors } from './spec-errors.js';
+import { parseWithSchema } from './shape.js';
+import { type FieldError, SpecErrors } from './spec-errors.js';
 import { keepStoredForm } from './stored-form.js';
 import { unknownKeyWarnings } from './warnings.js';
 import { writePod } from './write-pod.js';
@@ -21,7 +21,7 @@ import { writePod } from './write-pod.js';
 type Json = Readonly<Record<string, unknown>>;
 
 /** The pod fields that a partial update may change. */
-const IN_PARTS: ReadonlySet<string> = new Set(['id', 'instances', 'rollout']);
+const PARTIAL_UPDATE_FIELDS: ReadonlySet<string> = new Set(['id', 'instances', 'rollout']);
 
 export function readPod(
   json: unknown,
@@ -29,7 +29,7 @@ export function readPod(
 ): AppSpec | SpecErrors {
   const { existing, enforceRole = false } = options;
   const defaults = effectiveDefaults(options.defaults, existing);
-  const read = readShape<PodJson>(sentPod, json);
+  const read = parseWithSchema<PodJson>(podRequestSchema, json);
   if (Array.isArray(read)) return new SpecErrors('type', read);
   const pod = read as PodJson;
   const id = absoluteId(pod.id);
@@ -49,7 +49,7 @@ export function readPod(
     ...recordDefaults(whole, defaults, existing),
     rollout: rolloutOf(json, pod, { existing, isChecked: whole.healthChecks.length > 0 }),
   };
-  const faults = [...faultsOfPod(pod, spec, roles), ...(existing ? podChangeFaults(spec, existing) : [])];
+  const faults = [...validatePod(pod, spec, roles), ...(existing ? validatePodChange(spec, existing) : [])];
   if (faults.length > 0) return new SpecErrors('rule', faults);
   options.onWarnings?.([...unknownKeyWarnings(json, pod), ...podWarnings(pod, spec)]);
   return keepStoredForm(spec, existing);
@@ -72,8 +72,8 @@ export function readAppOrPod(json: Json, options: ReadAppOptions): AppSpec | Spe
 
 function changePod(json: Json, existing: AppSpec, options: ReadAppOptions): AppSpec | SpecErrors {
   const faults = Object.keys(json)
-    .filter((key) => !IN_PARTS.has(key))
-    .map((key): Fault => ({ at: [key], why: `${existing.id} is a pod, which changes as a whole: deploy its file` }));
+    .filter((key) => !PARTIAL_UPDATE_FIELDS.has(key))
+    .map((key): FieldError => ({ at: [key], why: `${existing.id} is a pod, which changes as a whole: deploy its file` }));
   if (faults.length > 0) return new SpecErrors('rule', faults);
   const instances = json.instances ?? existing.instances;
   return readPod(

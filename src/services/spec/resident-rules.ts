@@ -6,7 +6,7 @@ import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
 import { taskPrefixOf } from './app-id.js';
 import type { AppSpec } from './app-spec.js';
 import { hasPersistentVolumes, isOnHostNetwork, persistentVolumesOf } from './app-traits.js';
-import type { Fault } from './spec-errors.js';
+import type { FieldError } from './spec-errors.js';
 
 /** Default role of apps with persistent volumes, because `*` cannot have reservations. It equals the framework name. */
 export const RESIDENT_ROLE = 'marathon';
@@ -22,7 +22,7 @@ export function volumeIdOf(appId: string, containerPath: string, uuid: string): 
   return `${taskPrefixOf(appId)}#${containerPath}#${uuid}`;
 }
 
-export function* residentFaults(app: AppSpec): Iterable<Fault> {
+export function* validateResidentApp(app: AppSpec): Iterable<FieldError> {
   if (!hasPersistentVolumes(app)) return;
   const { container, id, instances, role, rollout } = app;
   if (role === DEFAULT_ROLE)
@@ -35,12 +35,12 @@ export function* residentFaults(app: AppSpec): Iterable<Fault> {
   for (const [i, volume] of volumes.entries()) {
     if (!('persistent' in volume)) continue;
     const isTwice = volumes.some((other) => other !== volume && other.containerPath === volume.containerPath);
-    const why = isTwice ? 'another volume is there, too' : faultOfPath(id, volume.containerPath);
+    const why = isTwice ? 'another volume is there, too' : validateVolumePath(id, volume.containerPath);
     if (why !== undefined) yield { at: ['container', 'volumes', i, 'containerPath'], why };
   }
 }
 
-function faultOfPath(appId: string, path: string): string | undefined {
+function validateVolumePath(appId: string, path: string): string | undefined {
   if (/[/#]/.test(path) || TAKEN.has(path))
     return 'it is a new name in the sandbox of the task, without "/" and "#"; a volume with that name as "hostPath" shows it elsewhere';
   return validateId(volumeIdOf(appId, path, ANY_UUID), 'with the id of the app it names a directory, and')?.message;
@@ -50,13 +50,13 @@ function faultOfPath(appId: string, path: string): string | undefined {
  * Validates an update against existing reservations, whose size and role are fixed. Persistent volumes cannot be added
  * to or removed from an existing app.
  */
-export function residentChangeFaults(spec: AppSpec, before: AppSpec): readonly Fault[] {
+export function validateResidentChange(spec: AppSpec, before: AppSpec): readonly FieldError[] {
   if (!hasPersistentVolumes(before)) {
     const why = 'persistent volumes cannot be added to an app: delete it first, or take another id';
     return hasPersistentVolumes(spec) ? [{ at: ['container', 'volumes'], why }] : [];
   }
   const kept = ['cpus', 'mem', 'disk', 'gpus', 'requirePorts', 'role'] as const;
-  const changed: Fault['at'][] = kept.filter((key) => spec[key] !== before[key]).map((key) => [key]);
+  const changed: FieldError['at'][] = kept.filter((key) => spec[key] !== before[key]).map((key) => [key]);
   if (volumesText(spec) !== volumesText(before)) changed.push(['container', 'volumes']);
   if (!hasSamePorts(spec, before))
     changed.push(isOnHostNetwork(spec) ? ['portDefinitions'] : ['container', 'portMappings']);

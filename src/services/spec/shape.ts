@@ -3,10 +3,10 @@
  * keys are ignored. Definition files are checked more strictly, so each schema has both variants. Pure.
  */
 import { z } from 'zod';
-import { findNearest, mistakesIn } from '../../base/text/nearest.js';
-import type { Fault, Place } from './spec-errors.js';
+import { findNearest, typoDistance } from '../../base/text/nearest.js';
+import type { FieldError, FieldPath } from './spec-errors.js';
 
-export interface Kit {
+export interface SchemaFactory {
   /** Returns an object schema with these fields. */
   fields<Shape extends z.ZodRawShape>(shape: Shape): z.ZodPreprocess<z.ZodObject<Shape>>;
 }
@@ -14,24 +14,24 @@ export interface Kit {
 /** Whether a key is a user extension (`x-*`), which is always allowed. */
 const isFree = (key: string): boolean => key.startsWith('x-');
 
-export const lenient: Kit = {
+export const lenient: SchemaFactory = {
   fields: <Shape extends z.ZodRawShape>(shape: Shape) =>
     z.preprocess((value) => withoutNulls(value, () => false), z.object(shape) as z.ZodObject<Shape>),
 };
 
 /** Refuses every unknown key. It is for our own short forms. */
-export const strict: Kit = strictExcept(() => false);
+export const strict: SchemaFactory = strictExcept(() => false);
 
 /**
  * For files, which may have been written for a product that ignores unknown keys. It refuses an unknown key only if that looks like a typo of
  * a key that the object lacks. Other unknown keys are dropped, and `unknownKeyWarnings` reports them.
  */
-export const typoChecked: Kit = strictExcept((key, known, object) => {
+export const typoChecked: SchemaFactory = strictExcept((key, known, object) => {
   const meant = likelyMeant(key, known);
   return meant === undefined || Object.hasOwn(object, meant);
 });
 
-function strictExcept(isTolerated: (key: string, known: readonly string[], object: object) => boolean): Kit {
+function strictExcept(isTolerated: (key: string, known: readonly string[], object: object) => boolean): SchemaFactory {
   return {
     fields: <Shape extends z.ZodRawShape>(shape: Shape) => {
       const known = Object.keys(shape);
@@ -51,7 +51,7 @@ function withoutNulls(value: unknown, isLeftOut: (key: string, parent: object) =
 }
 
 /** Maps field names from other tools to the ones to suggest. */
-const USUAL: Readonly<Record<string, string>> = {
+const ALIASES: Readonly<Record<string, string>> = {
   cmd: 'exec',
   command: 'cmd',
   count: 'instances',
@@ -68,11 +68,11 @@ const MAX_TYPOS = 2;
 
 function likelyMeant(key: string, known: readonly string[]): string | undefined {
   const typed = key.toLowerCase();
-  const usual = Object.hasOwn(USUAL, typed) ? USUAL[typed] : undefined;
+  const usual = Object.hasOwn(ALIASES, typed) ? ALIASES[typed] : undefined;
   return (
     known.find((name) => name === usual || name.toLowerCase() === typed) ??
     known.find((name) => name.length >= MIN_BEGINNING && (typed.startsWith(name) || name.startsWith(typed))) ??
-    findNearest(key, known.filter((name) => mistakesIn(key, name) <= MAX_TYPOS))
+    findNearest(key, known.filter((name) => typoDistance(key, name) <= MAX_TYPOS))
   );
 }
 
@@ -85,12 +85,12 @@ function unknownKey(key: string, known: readonly string[]): string {
 /* ---------------------------------------------------------------- values */
 
 export const text = z.string();
-export const someText = z.string().min(1);
+export const nonEmptyText = z.string().min(1);
 export const flag = z.boolean();
 export const amount = z.number().min(0);
 export const count = z.int().min(0);
 export const seconds = z.int().min(0);
-export const part = z.number().min(0).max(1);
+export const fraction = z.number().min(0).max(1);
 export const port = z.int().min(0).max(65535);
 /** Schema of a port name, which is used in environment variable names and DNS names. */
 export const portName = z
@@ -112,7 +112,7 @@ const PROTO = '__proto__';
 const STAND_IN = `${PROTO}\0`;
 
 /** Returns the schema of a map with arbitrary keys, such as environment variables or labels. */
-export function byName<Value extends z.ZodType>(value: Value) {
+export function mapSchema<Value extends z.ZodType>(value: Value) {
   const named = z.record(z.string(), value);
   return z
     .preprocess((given) => renamed(given, PROTO, STAND_IN), named)
@@ -124,34 +124,34 @@ function renamed<Given>(given: Given, from: string, to: string): Given {
   return Object.fromEntries(Object.entries(given).map(([name, item]) => [name === from ? to : name, item])) as Given;
 }
 
-export const texts = byName(z.string());
+export const stringMap = mapSchema(z.string());
 
 /* ---------------------------------------------------------------- what is wrong */
 
-export function readShape<Read>(shape: z.ZodType<Read>, value: unknown): Read | readonly Fault[] {
-  const read = shape.safeParse(value, { error: wordsFor });
-  return read.success ? read.data : read.error.issues.map(faultOf);
+export function parseWithSchema<Read>(shape: z.ZodType<Read>, value: unknown): Read | readonly FieldError[] {
+  const read = shape.safeParse(value, { error: messageFor });
+  return read.success ? read.data : read.error.issues.map(fieldErrorOf);
 }
 
 /**
- * Like `readShape`, but coerces a file's scalars to the expected type: `1.10` and `0800` may be strings, and `"3"` a
+ * Like `parseWithSchema`, but coerces a file's scalars to the expected type: `1.10` and `0800` may be strings, and `"3"` a
  * number. `textAt` returns the source text of the scalar at a path, or undefined if there is none.
  */
-export function readWritten<Read>(
+export function parseWithCoercion<Read>(
   shape: z.ZodType<Read>,
   value: unknown,
-  textAt: (place: Place) => string | undefined,
-): Read | readonly Fault[] {
+  textAt: (place: FieldPath) => string | undefined,
+): Read | readonly FieldError[] {
   let meant = value;
-  const first = shape.safeParse(value, { error: wordsFor });
+  const first = shape.safeParse(value, { error: messageFor });
   if (first.success) return first.data;
   const copies = new Set<unknown>();
   for (const issue of first.error.issues) {
-    const place = placeOf(issue);
-    const item = meaningOf(textAt(place), kindsWanted(issue));
+    const place = fieldPathOf(issue);
+    const item = coerce(textAt(place), kindsWanted(issue));
     if (item !== undefined) meant = withAt(meant, place, item, copies);
   }
-  return readShape(shape, meant);
+  return parseWithSchema(shape, meant);
 }
 
 function kindsWanted(issue: z.core.$ZodIssue): readonly string[] {
@@ -160,7 +160,7 @@ function kindsWanted(issue: z.core.$ZodIssue): readonly string[] {
   return issue.errors.flatMap(([error]) => (error?.path.length === 0 ? kindsWanted(error) : []));
 }
 
-function meaningOf(text: string | undefined, kinds: readonly string[]): string | number | boolean | undefined {
+function coerce(text: string | undefined, kinds: readonly string[]): string | number | boolean | undefined {
   if (text === undefined) return undefined;
   if (kinds.includes('string')) return text;
   if (kinds.some((kind) => kind === 'number' || kind === 'int'))
@@ -169,7 +169,7 @@ function meaningOf(text: string | undefined, kinds: readonly string[]): string |
 }
 
 /** Leaves `value` unchanged. `copies` holds the containers that earlier calls made: they are changed in place, so each is copied only once. */
-function withAt(value: unknown, [step, ...rest]: Place, item: unknown, copies: Set<unknown>): unknown {
+function withAt(value: unknown, [step, ...rest]: FieldPath, item: unknown, copies: Set<unknown>): unknown {
   if (step === undefined) return item;
   const copy = (copies.has(value) ? value : shallowCopy(value)) as Record<string | number, unknown>;
   copies.add(copy);
@@ -187,12 +187,12 @@ function shallowCopy(value: unknown): object {
   return Array.isArray(value) ? [...value] : { ...(value as object) };
 }
 
-function placeOf({ path }: z.core.$ZodIssue): Place {
+function fieldPathOf({ path }: z.core.$ZodIssue): FieldPath {
   return path.map((step) => (typeof step === 'number' ? step : step === STAND_IN ? PROTO : String(step)));
 }
 
-function faultOf(issue: z.core.$ZodIssue): Fault {
-  const at = placeOf(issue);
+function fieldErrorOf(issue: z.core.$ZodIssue): FieldError {
+  const at = fieldPathOf(issue);
   // Point at the unknown key rather than at its parent object.
   const key = issue.code === 'unrecognized_keys' ? issue.keys[0] : undefined;
   return { at: key === undefined ? at : [...at, key], why: issue.message };
@@ -211,7 +211,7 @@ const KINDS: Readonly<Record<string, string>> = {
   record: 'an object with keys and values',
 };
 
-function wordsFor(issue: z.core.$ZodRawIssue): string | undefined {
+function messageFor(issue: z.core.$ZodRawIssue): string | undefined {
   switch (issue.code) {
     case 'invalid_type':
       return issue.input === undefined ? MISSING : `it must be ${KINDS[issue.expected] ?? issue.expected}`;

@@ -7,13 +7,13 @@ import type { DockerImage } from './app-spec.js';
 import { PORT_VARIABLES_LABEL } from './app-traits.js';
 import type { AppInFile, HealthInFile, PodInFile, RolloutInFile } from './file-shapes.js';
 import { givenImageOptions, type ImageOptions, validateImageOptions, withImageOptions } from './image-options.js';
-import type { Fault } from './spec-errors.js';
+import type { FieldError } from './spec-errors.js';
 
 type Json = Readonly<Record<string, unknown>>;
 
-export interface Expanded {
+export interface ExpandedDefinition {
   readonly json: Json;
-  readonly faults: readonly Fault[];
+  readonly faults: readonly FieldError[];
   /** Maps each generated key of `json` to the short form that it came from, for error positions. */
   readonly origins: ReadonlyMap<string, string>;
 }
@@ -29,10 +29,10 @@ export function withoutShortPortLabels(json: Json): Json | undefined {
   return { ...json, container: { ...container, portMappings } };
 }
 
-export function expandApp(app: AppInFile): Expanded {
+export function expandApp(app: AppInFile): ExpandedDefinition {
   const { entrypoint, hostname, shm_size, stop_signal, workdir, ...others } = app;
   const { grace, health, image, ports, rollout, spread, unique, volumes, where, ...long } = others;
-  const faults: Fault[] = [];
+  const faults: FieldError[] = [];
   const origins = new Map<string, string>();
   const json: Record<string, unknown> = { ...long };
   const set = (key: string, value: unknown, short: string): void => {
@@ -49,12 +49,12 @@ export function expandApp(app: AppInFile): Expanded {
   faults.push(...addImageOptions({ entrypoint, hostname, shm_size, stop_signal, workdir }, json));
   if (grace !== undefined) set('taskKillGracePeriodSeconds', grace, 'grace');
   if (Array.isArray(ports)) json.ports = ports;
-  else if (ports !== undefined) nameThePorts(ports, json, set);
+  else if (ports !== undefined) expandNamedPorts(ports, json, set);
   // Add volumes after ports, so that a container that exists only for volumes stays on the host network.
   if (volumes !== undefined && !addVolumes(volumes, json))
     faults.push({ at: ['volumes'], why: 'it cannot stand beside "container.volumes", which says the same at length' });
   if (volumes !== undefined && long.container === undefined && image === undefined) origins.set('container', 'volumes');
-  const { constraints, short } = expandPlaces({ spread, unique, where });
+  const { constraints, short } = expandPlacement({ spread, unique, where });
   if (constraints.length > 0) set('constraints', constraints, short);
   if (health !== undefined) {
     const check = expandHealth(health, portNamesOf(json));
@@ -66,7 +66,7 @@ export function expandApp(app: AppInFile): Expanded {
 }
 
 /** Returns the validation errors of the options. */
-function addImageOptions(options: ImageOptions, json: Record<string, unknown>): Iterable<Fault> {
+function addImageOptions(options: ImageOptions, json: Record<string, unknown>): Iterable<FieldError> {
   const container = json.container as { readonly docker?: Partial<DockerImage> } | undefined;
   const docker = container?.docker;
   if (docker !== undefined && givenImageOptions(options).length > 0)
@@ -78,11 +78,11 @@ function addImageOptions(options: ImageOptions, json: Record<string, unknown>): 
 }
 
 /** Expands a pod's short forms, and moves its instance count to `instances`, as in apps. */
-export function expandPod(pod: PodInFile): Expanded {
+export function expandPod(pod: PodInFile): ExpandedDefinition {
   const { rollout, spread, unique, where, ...long } = pod;
   const json: Record<string, unknown> = { ...long, ...(rollout && { rollout: expandRollout(rollout) }) };
   if (long.instances === undefined) Object.assign(json, { instances: long.scaling?.instances, scaling: undefined });
-  const { constraints, short } = expandPlaces({ spread, unique, where });
+  const { constraints, short } = expandPlacement({ spread, unique, where });
   if (constraints.length === 0) return { json, faults: [], origins: new Map() };
   const { placement } = long.scheduling ?? {};
   const named = constraints.map(([fieldName, operator, value]) => ({ fieldName, operator, value }));
@@ -96,7 +96,7 @@ export function expandPod(pod: PodInFile): Expanded {
 }
 
 /** Expands `spread`, `unique` and `where` to constraints. `short` is the first of these keys that is present. */
-function expandPlaces({ spread, unique, where }: Pick<AppInFile, 'spread' | 'unique' | 'where'>) {
+function expandPlacement({ spread, unique, where }: Pick<AppInFile, 'spread' | 'unique' | 'where'>) {
   const constraints = [
     ...(spread ?? []).map((field) => [field, 'GROUP_BY']),
     ...(unique ?? []).map((field) => [field, 'UNIQUE']),
@@ -109,7 +109,7 @@ function expandPlaces({ spread, unique, where }: Pick<AppInFile, 'spread' | 'uni
  * Expands named ports. Without a container they are host ports, where 0 means any. With one they are fixed container
  * ports, mapped to dynamic host ports.
  */
-function nameThePorts(
+function expandNamedPorts(
   ports: Readonly<Record<string, number>>,
   json: Record<string, unknown>,
   set: (key: string, value: unknown, short: string) => void,

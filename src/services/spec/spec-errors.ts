@@ -3,10 +3,10 @@
  * errors}]}`.
  */
 
-export type Place = readonly (string | number)[];
+export type FieldPath = readonly (string | number)[];
 
-export interface Fault {
-  readonly at: Place;
+export interface FieldError {
+  readonly at: FieldPath;
   readonly why: string;
 }
 
@@ -14,7 +14,7 @@ export class SpecErrors {
   /** `kind` is 'type' for a schema mismatch and 'rule' for a failed semantic check. */
   constructor(
     readonly kind: 'type' | 'rule',
-    readonly faults: readonly Fault[],
+    readonly faults: readonly FieldError[],
   ) {}
 
   /** Marathon's top-level message for this kind of error. */
@@ -39,6 +39,6 @@ export function isSpecErrors(value: unknown): value is SpecErrors {
 }
 
 /** Formats a field path such as `/healthChecks(0)/path`. The root is `/`. */
-function pathOf(at: Place): string {
+function pathOf(at: FieldPath): string {
   return at.length === 0 ? '/' : at.map((step) => (typeof step === 'number' ? `(${step})` : `/${step}`)).join('');
 }

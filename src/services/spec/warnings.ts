@@ -1,8 +1,8 @@
 /** Warnings about the parts of a definition that are accepted but have no effect. Pure. */
-import type { Place } from './spec-errors.js';
+import type { FieldPath } from './spec-errors.js';
 
 export interface SpecWarning {
-  readonly at: Place;
+  readonly at: FieldPath;
   readonly why: string;
 }
 
@@ -14,7 +14,7 @@ export function formatWarning({ at, why }: SpecWarning): string {
 }
 
 /** Prefixes the paths of `warnings` with the path of the object that they are about. */
-export function warningsAt(prefix: Place, warnings: readonly SpecWarning[]): SpecWarning[] {
+export function warningsAt(prefix: FieldPath, warnings: readonly SpecWarning[]): SpecWarning[] {
   return warnings.map(({ at, why }) => ({ at: [...prefix, ...at], why }));
 }
 

@@ -1,6 +1,6 @@
 /** Apps and groups as the tree that Marathon shows. Pure. */
 import { isWithin, parentOf, segmentsOf } from './app-id.js';
-import type { GroupNote } from './read-group.js';
+import type { GroupSettings } from './read-group.js';
 
 export interface GroupObject<App> {
   readonly id: string;
@@ -20,7 +20,7 @@ export interface GroupObject<App> {
 export function writeGroup<App>(
   id: string,
   apps: ReadonlyMap<string, App>,
-  notes: ReadonlyMap<string, GroupNote>,
+  notes: ReadonlyMap<string, GroupSettings>,
   version: string,
   pods: ReadonlyMap<string, object> = new Map(),
 ): GroupObject<App> | undefined {

@@ -1,6 +1,6 @@
 /**
  * Serializes a job in Metronome's format. Fields that Metronome lacks, such as the retry count and the role, are
- * omitted; `keptOfJob` preserves them when a client sends the job back. Pure.
+ * omitted; `preserveJobExtensions` preserves them when a client sends the job back. Pure.
  */
 import type { JobSpec, RunSpec } from '../jobs/job-spec.js';
 import { withImageLabels } from './image-labels.js';
@@ -52,7 +52,7 @@ function writeRun(run: RunSpec): object {
  * Returns `spec` with the fields of `before` that Metronome clients cannot express, unless the request body `json`
  * changes them.
  */
-export function keptOfJob(spec: JobSpec, before: JobSpec, json: unknown): JobSpec {
+export function preserveJobExtensions(spec: JobSpec, before: JobSpec, json: unknown): JobSpec {
   const sent = (json as { readonly run?: { readonly retries?: unknown; readonly role?: unknown } }).run ?? {};
   const isSamePolicy = spec.run.retries > 0 === before.run.retries > 0;
   return {

@@ -1,24 +1,24 @@
 /** Estimates how much a request adds to the store. Requests that delete, stop, restart or scale down cost nothing, so a full store admits them. */
-import { isSame } from '../core/configuration.js';
-import type { Change } from '../core/protocol.js';
+import { isDeepEqual } from '../core/configuration.js';
+import type { ServicesChange } from '../core/protocol.js';
 import type { ServicesView } from '../core/view.js';
 import type { JobChange, JobsView } from '../jobs/protocol.js';
-import { giveServicePorts } from '../placement/service-ports.js';
+import { assignServicePorts } from '../placement/service-ports.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { encodeValue } from './codec.js';
-import type { Cost } from './store-space.js';
+import type { StoreCost } from './store-space.js';
 
-const FREE: Cost = { bytes: 0, keys: 0 };
+const FREE: StoreCost = { bytes: 0, keys: 0 };
 /** What a record holds in addition to a definition: its key, versions, the rollout and its part of a deployment. */
 const RECORD_BYTES = 512;
 /** Estimated size of one instance. It is small because similar instances are compressed together. */
 const INSTANCE_BYTES = 100;
 /** Store keys of a new app: the app, its history and the first page of instances. */
-const KEYS_OF_AN_APP = 3;
+const KEYS_PER_APP = 3;
 /** Store keys of a new job: the job and its history. */
-const KEYS_OF_A_JOB = 2;
+const KEYS_PER_JOB = 2;
 
-export function costOfChange(change: Change, view: Pick<ServicesView, 'apps' | 'groups'>): Cost {
+export function costOfChange(change: ServicesChange, view: Pick<ServicesView, 'apps' | 'groups'>): StoreCost {
   if (change.type !== 'apps') return FREE;
   const newGroups = (change.groups ?? []).filter((group) => !('isGone' in group) && !view.groups.has(group.id));
   return [
@@ -27,10 +27,10 @@ export function costOfChange(change: Change, view: Pick<ServicesView, 'apps' | '
   ].reduce((sum, cost) => ({ bytes: sum.bytes + cost.bytes, keys: sum.keys + cost.keys }), FREE);
 }
 
-export function costOfJobChange(change: JobChange, { jobs }: Pick<JobsView, 'jobs'>): Cost {
+export function costOfJobChange(change: JobChange, { jobs }: Pick<JobsView, 'jobs'>): StoreCost {
   if (change.type === 'put-job') {
     const before = jobs.get(change.spec.id)?.spec;
-    if (before === undefined) return { bytes: sizeOf(change.spec), keys: KEYS_OF_A_JOB };
+    if (before === undefined) return { bytes: sizeOf(change.spec), keys: KEYS_PER_JOB };
     return { bytes: Math.max(0, sizeOf(change.spec) - sizeOf(before)), keys: 0 };
   }
   if (change.type !== 'run-job' && change.type !== 'retry-run') return FREE;
@@ -38,11 +38,11 @@ export function costOfJobChange(change: JobChange, { jobs }: Pick<JobsView, 'job
   return { bytes: sizeOf([change, jobs.get(change.jobId)?.spec]), keys: 1 };
 }
 
-function costOfApp(spec: AppSpec, before: AppSpec | undefined): Cost {
+function costOfApp(spec: AppSpec, before: AppSpec | undefined): StoreCost {
   const instanceBytes = Math.max(0, spec.instances - (before?.instances ?? 0)) * INSTANCE_BYTES;
-  if (before === undefined) return { bytes: sizeOf(spec) + instanceBytes, keys: KEYS_OF_AN_APP };
-  const withPorts = giveServicePorts({ ...spec, instances: before.instances }, before, new Set(), { next: () => 0 });
-  if (isSame(withPorts, before)) return { bytes: instanceBytes, keys: 0 };
+  if (before === undefined) return { bytes: sizeOf(spec) + instanceBytes, keys: KEYS_PER_APP };
+  const withPorts = assignServicePorts({ ...spec, instances: before.instances }, before, new Set(), { next: () => 0 });
+  if (isDeepEqual(withPorts, before)) return { bytes: instanceBytes, keys: 0 };
   // The old definition moves to the history, and the deployment keeps a second copy until it ends.
   return { bytes: sizeOf(spec) + sizeOf(before) + instanceBytes, keys: 0 };
 }

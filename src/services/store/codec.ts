@@ -35,16 +35,16 @@ export function decodeValue(key: string, bytes: Uint8Array): unknown {
 }
 
 /** Reference to the chunks of a value that is too large for one key (value-parts.ts). */
-export interface Parts {
+export interface ValuePartsRef {
   readonly number: number;
   readonly count: number;
 }
 
-export function encodeParts(parts: Parts): Uint8Array {
+export function encodeParts(parts: ValuePartsRef): Uint8Array {
   return Buffer.concat([Buffer.of(IN_PARTS), Buffer.from(JSON.stringify(parts))]);
 }
 
 /** Decodes a chunk reference. Returns undefined for an ordinary value. */
-export function decodeParts(bytes: Uint8Array): Parts | undefined {
+export function decodeParts(bytes: Uint8Array): ValuePartsRef | undefined {
   return bytes[0] === IN_PARTS ? JSON.parse(Buffer.from(bytes.subarray(1)).toString('utf8')) : undefined;
 }

@@ -11,7 +11,7 @@ const PER_PAGE = 200;
 const PORTS_PER_PAGE = 10_000;
 
 /** The stored part of an instance. Status updates and checks restore the rest after a takeover. */
-export type KeptInstance = Omit<Instance, 'health' | 'isHealthy' | 'isReady' | 'readiness' | 'task' | 'containers'> & {
+export type StoredInstance = Omit<Instance, 'health' | 'isHealthy' | 'isReady' | 'readiness' | 'task' | 'containers'> & {
   /** Omitted if the instance is not ready. */
   readonly isReady?: true | undefined;
 };
@@ -19,11 +19,11 @@ export type KeptInstance = Omit<Instance, 'health' | 'isHealthy' | 'isReady' | '
 export interface InstancePage {
   readonly appId: string;
   readonly number: number;
-  readonly instances: ReadonlyMap<string, KeptInstance>;
+  readonly instances: ReadonlyMap<string, StoredInstance>;
 }
 
 interface Page extends InstancePage {
-  readonly instances: Map<string, KeptInstance>;
+  readonly instances: Map<string, StoredInstance>;
 }
 
 export class InstancePages {
@@ -31,15 +31,15 @@ export class InstancePages {
   readonly #byApp = new Map<string, Map<number, Page>>();
 
   /** Adds a page that was read from the store. */
-  add(appId: string, number: number, instances: readonly KeptInstance[]): void {
+  add(appId: string, number: number, instances: readonly StoredInstance[]): void {
     const page = this.#pageAt(appId, number);
     for (const instance of instances) this.#place(page, instance);
   }
 
   /** Adds or updates an instance, and returns the page to write. */
   put(instance: Instance): InstancePage {
-    const page = this.#byInstance.get(instance.id) ?? this.#pageWithRoom(instance);
-    this.#place(page, keptOf(instance));
+    const page = this.#byInstance.get(instance.id) ?? this.#pageWithSpace(instance);
+    this.#place(page, toStored(instance));
     return page;
   }
 
@@ -59,15 +59,15 @@ export class InstancePages {
     if (pages?.size === 0) this.#byApp.delete(appId);
   }
 
-  #place(page: Page, instance: KeptInstance): void {
+  #place(page: Page, instance: StoredInstance): void {
     page.instances.set(instance.id, instance);
     this.#byInstance.set(instance.id, page);
   }
 
-  #pageWithRoom({ appId, place }: Instance): Page {
-    const most = Math.min(PER_PAGE, PORTS_PER_PAGE / (place?.ports.length ?? 0));
+  #pageWithSpace({ appId, place }: Instance): Page {
+    const limit = Math.min(PER_PAGE, PORTS_PER_PAGE / (place?.ports.length ?? 0));
     const pages = this.#byApp.get(appId);
-    for (const page of pages?.values() ?? []) if (page.instances.size < most) return page;
+    for (const page of pages?.values() ?? []) if (page.instances.size < limit) return page;
     let number = 0;
     while (pages?.has(number) === true) number += 1;
     return this.#pageAt(appId, number);
@@ -76,13 +76,13 @@ export class InstancePages {
   #pageAt(appId: string, number: number): Page {
     const pages = this.#byApp.get(appId) ?? new Map<number, Page>();
     this.#byApp.set(appId, pages);
-    const page = pages.get(number) ?? { appId, number, instances: new Map<string, KeptInstance>() };
+    const page = pages.get(number) ?? { appId, number, instances: new Map<string, StoredInstance>() };
     pages.set(number, page);
     return page;
   }
 }
 
-function keptOf(instance: Instance): KeptInstance {
+function toStored(instance: Instance): StoredInstance {
   const { health: _health, isHealthy: _isHealthy, isReady, readiness: _readiness, ...others } = instance;
   const { task: _task, containers: _containers, ...kept } = others;
   return isReady ? { ...kept, isReady } : kept;

@@ -6,11 +6,11 @@
  */
 import type { Deployment, Instance } from '../core/model.js';
 import type { RecordName, ServicesEffect, StoredRecord } from '../core/protocol.js';
-import { nameOf } from '../core/record-name.js';
+import { recordNameOf } from '../core/record-name.js';
 import { lastHealthyOf } from '../core/releases.js';
 import { decodeValue, encodeValue, MAX_VALUE_BYTES } from './codec.js';
-import { type InstancePage, InstancePages, type KeptInstance } from './instance-pages.js';
-import { type KeptRuns, keptRunsOf, runsOfKept } from './kept-runs.js';
+import { type InstancePage, InstancePages, type StoredInstance } from './instance-pages.js';
+import { type StoredRuns, toStoredRuns, fromStoredRuns } from './kept-runs.js';
 import { FRAMEWORK_KEY, keyOf, keyOfInstances, keyOfOriginals } from './record-keys.js';
 import { type Entry, type KeyChanges, ValueParts } from './value-parts.js';
 
@@ -20,12 +20,12 @@ type Originals = Deployment['original'];
 type DeploymentHead = Omit<Deployment, 'original'>;
 
 /** The value of an `instances/` key. */
-interface KeptInstances {
+interface StoredInstancePage {
   readonly appId: string;
   readonly number: number;
-  readonly instances: readonly KeptInstance[];
+  readonly instances: readonly StoredInstance[];
 }
-interface KeptOriginals {
+interface StoredOriginals {
   readonly deploymentId: string;
   readonly original: Originals;
 }
@@ -34,14 +34,14 @@ interface KeptOriginals {
  * Number of a deployment's original apps per value. They are written once, while its progress is written at every step.
  */
 const ORIGINALS_PER_VALUE = 50;
-const LEAST_KEPT = 0.75;
+const SHRINK_FACTOR = 0.75;
 /** The limit of an app's history while the store is over its capacity. Scaling and restarting are never refused, and each adds a version. */
 const SHORT_HISTORY_BYTES = 8 * 1024;
 /** Allowance for a record's metadata: versions, timestamps and author. */
-const BESIDE_DEFINITION_BYTES = 4 * 1024;
+const METADATA_BYTES = 4 * 1024;
 
 /** Number of values decoded per slice. Each takes about 10 to 1,000 µs. */
-const VALUES_OF_A_SLICE = 50;
+const VALUES_PER_SLICE = 50;
 
 export interface DecodedRecords {
   readonly records: readonly StoredRecord[];
@@ -49,7 +49,7 @@ export interface DecodedRecords {
   readonly leftovers: readonly string[];
 }
 
-export class KeptRecords {
+export class RecordCodec {
   readonly #pages = new InstancePages();
   readonly #parts = new ValueParts();
   /** The stored original apps, by deployment id. */
@@ -70,7 +70,7 @@ export class KeptRecords {
     }
     for (const page of pages) {
       const { appId, instances, number } = page;
-      const value: KeptInstances = { appId, number, instances: [...instances.values()] };
+      const value: StoredInstancePage = { appId, number, instances: [...instances.values()] };
       out.set(keyOfInstances(appId, number), instances.size === 0 ? undefined : encodeValue(value));
       this.#pages.forget(page);
     }
@@ -88,17 +88,17 @@ export class KeptRecords {
     const originals = new Map<string, { readonly keys: string[]; readonly apps: Record<string, Originals[string]> }>();
     let count = 0;
     for (const { key, value } of entries) {
-      if (++count % VALUES_OF_A_SLICE === 0) yield;
+      if (++count % VALUES_PER_SLICE === 0) yield;
       const read = decodeValue(key, value);
-      if (key.startsWith('instances/')) records.push(...this.#readInstances(read as KeptInstances));
+      if (key.startsWith('instances/')) records.push(...this.#readInstances(read as StoredInstancePage));
       else if (key.startsWith('deployment/')) heads.push(read as DeploymentHead);
       else if (key.startsWith('original/')) {
-        const { deploymentId, original } = read as KeptOriginals;
+        const { deploymentId, original } = read as StoredOriginals;
         const known = originals.get(deploymentId) ?? { keys: [], apps: {} };
         known.keys.push(key);
         Object.assign(known.apps, original);
         originals.set(deploymentId, known);
-      } else if (key.startsWith('runs/')) records.push(runsOfKept(read as KeptRuns));
+      } else if (key.startsWith('runs/')) records.push(fromStoredRuns(read as StoredRuns));
       else records.push(read as StoredRecord);
     }
     for (const head of heads) {
@@ -120,15 +120,15 @@ export class KeptRecords {
       case 'reservation':
       case 'job':
       case 'run':
-        out.set(keyOf(nameOf(record)), encodeValue(record));
+        out.set(keyOf(recordNameOf(record)), encodeValue(record));
         return;
       case 'versions':
-        out.set(keyOf(nameOf(record)), this.#encodeVersions(record));
+        out.set(keyOf(recordNameOf(record)), this.#encodeVersions(record));
         return;
       case 'runs':
         out.set(
-          keyOf(nameOf(record)),
-          encodeWhatFits(record.runs, (runs) => keptRunsOf({ ...record, runs })),
+          keyOf(recordNameOf(record)),
+          encodeWhatFits(record.runs, (runs) => toStoredRuns({ ...record, runs })),
         );
         return;
       case 'instance':
@@ -151,7 +151,7 @@ export class KeptRecords {
       this.#dropOriginals(head.id, out);
       this.#originals.set(head.id, original);
       for (const [page, apps] of inPages(original).entries()) {
-        const value: KeptOriginals = { deploymentId: head.id, original: apps };
+        const value: StoredOriginals = { deploymentId: head.id, original: apps };
         out.set(keyOfOriginals(head.id, page), encodeValue(value));
       }
     }
@@ -175,7 +175,7 @@ export class KeptRecords {
     if (name.kind === 'deployment') this.#dropOriginals(name.id, out);
   }
 
-  #readInstances({ appId, instances, number }: KeptInstances): readonly StoredRecord[] {
+  #readInstances({ appId, instances, number }: StoredInstancePage): readonly StoredRecord[] {
     this.#pages.add(appId, number, instances);
     return instances.map((kept) => ({ kind: 'instance', instance: instanceOf(kept) }));
   }
@@ -186,10 +186,10 @@ export class KeptRecords {
  * of its app.
  */
 export function isStorable(definition: unknown): boolean {
-  return encodeValue(definition).length <= MAX_VALUE_BYTES - BESIDE_DEFINITION_BYTES;
+  return encodeValue(definition).length <= MAX_VALUE_BYTES - METADATA_BYTES;
 }
 
-function instanceOf(kept: KeptInstance): Instance {
+function instanceOf(kept: StoredInstance): Instance {
   return { ...kept, health: [], isReady: kept.isReady === true };
 }
 
@@ -199,7 +199,7 @@ function encodeWhatFits<T>(
   recordOf: (items: readonly T[]) => unknown,
   { needed, maxBytes = MAX_VALUE_BYTES }: { readonly needed?: T | undefined; readonly maxBytes?: number } = {},
 ): Uint8Array {
-  for (let count = items.length; ; count = Math.floor(count * LEAST_KEPT)) {
+  for (let count = items.length; ; count = Math.floor(count * SHRINK_FACTOR)) {
     const bytes = encodeValue(recordOf(items.filter((item, at) => at < count || item === needed)));
     if (bytes.length <= maxBytes || count <= 1) return bytes;
   }

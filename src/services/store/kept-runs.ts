@@ -4,27 +4,27 @@ import type { JobRecord, Run } from '../jobs/protocol.js';
 
 type RunsRecord = Extract<JobRecord, { readonly kind: 'runs' }>;
 
-export interface KeptRuns extends Omit<RunsRecord, 'runs'> {
+export interface StoredRuns extends Omit<RunsRecord, 'runs'> {
   readonly specs: readonly JobSpec[];
   /** Each run's `spec` is an index into `specs`. */
   readonly runs: readonly (Omit<Run, 'spec'> & { readonly spec: number })[];
 }
 
-export function keptRunsOf({ jobId, kind, runs }: RunsRecord): KeptRuns {
+export function toStoredRuns({ jobId, kind, runs }: RunsRecord): StoredRuns {
   const specs: JobSpec[] = [];
-  const places = new Map<JobSpec | string, number>();
-  const placeOf = (spec: JobSpec): number => {
-    const known = places.get(spec);
+  const indexes = new Map<JobSpec | string, number>();
+  const specIndexOf = (spec: JobSpec): number => {
+    const known = indexes.get(spec);
     if (known !== undefined) return known;
     const text = JSON.stringify(spec);
-    const place = places.get(text) ?? specs.push(spec) - 1;
-    places.set(spec, place).set(text, place);
+    const place = indexes.get(text) ?? specs.push(spec) - 1;
+    indexes.set(spec, place).set(text, place);
     return place;
   };
-  return { kind, jobId, runs: runs.map((run) => ({ ...run, spec: placeOf(run.spec) })), specs };
+  return { kind, jobId, runs: runs.map((run) => ({ ...run, spec: specIndexOf(run.spec) })), specs };
 }
 
-export function runsOfKept({ jobId, kind, runs, specs }: KeptRuns): RunsRecord {
+export function fromStoredRuns({ jobId, kind, runs, specs }: StoredRuns): RunsRecord {
   const whole = runs.flatMap(({ spec: place, ...run }) => {
     const spec = specs[place];
     return spec === undefined ? [] : [{ ...run, spec }];

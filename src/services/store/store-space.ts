@@ -7,7 +7,7 @@ import { formatBytes } from '../../base/text/format.js';
 import type { StoreCapacity } from '../../client/store.js';
 import type { KeyChanges } from './value-parts.js';
 
-export interface Cost {
+export interface StoreCost {
   readonly bytes: number;
   readonly keys: number;
 }
@@ -43,7 +43,7 @@ export class StoreSpace {
   }
 
   /** Returns a function that releases the reservation, or the message with which to refuse the change. */
-  reserve(cost: Cost): (() => void) | string {
+  reserve(cost: StoreCost): (() => void) | string {
     const refusal = this.#refusalOf(cost);
     if (refusal !== undefined) return refusal;
     const add = (sign: number) => {
@@ -54,7 +54,7 @@ export class StoreSpace {
     return () => add(-1);
   }
 
-  #refusalOf({ bytes, keys }: Cost): string | undefined {
+  #refusalOf({ bytes, keys }: StoreCost): string | undefined {
     const maxBytes = Math.floor(this.capacity.bytes * ADMITTED_SHARE);
     const freeBytes = Math.max(0, maxBytes - this.#bytes - this.#reserved.bytes);
     if (bytes > freeBytes) {

@@ -7,7 +7,7 @@
  * interrupted step leaves either the old value or the new one.
  */
 import { present } from '../../base/assert.js';
-import { decodeParts, encodeParts, MAX_VALUE_BYTES, type Parts } from './codec.js';
+import { decodeParts, encodeParts, MAX_VALUE_BYTES, type ValuePartsRef } from './codec.js';
 import { keyOfPart, numberOfPart } from './record-keys.js';
 
 /** New values by store key; undefined deletes the key. */
@@ -19,7 +19,7 @@ export interface Entry {
 }
 
 export class ValueParts {
-  readonly #byKey = new Map<string, Parts>();
+  readonly #byKey = new Map<string, ValuePartsRef>();
   /** The next chunk set number. It exceeds all stored ones, including orphans, which may be deleted at any time. */
   #nextNumber = 0;
 
@@ -67,6 +67,6 @@ export class ValueParts {
   }
 }
 
-function keysOf({ count, number }: Parts): readonly string[] {
+function keysOf({ count, number }: ValuePartsRef): readonly string[] {
   return Array.from({ length: count }, (_, at) => keyOfPart(number, at));
 }

@@ -1,16 +1,16 @@
 /** Sends a view's app and job changes to the services scheduler. Rejections keep the scheduler's own message. */
 import { MesoError } from '../../base/error.js';
 import type { ServicesClient } from '../../services/client/services-client.js';
-import { nameLocked } from '../../services/client/services-error.js';
+import { withLockedAppName } from '../../services/client/services-error.js';
 import type { AppChange, JobChange } from '../facts/service-rows.js';
 
 /** Applies `change` to an app. Resolves once the scheduler has accepted it. */
 export async function changeApp(
-  reached: ServicesClient | undefined,
+  client: ServicesClient | undefined,
   { app, change }: { readonly app: string; readonly change: AppChange },
   signal: AbortSignal,
 ): Promise<void> {
-  const services = required(reached);
+  const services = requireServices(client);
   try {
     switch (change.action) {
       case 'scale':
@@ -28,29 +28,29 @@ export async function changeApp(
         await services.deleteApp(app, signal);
         return;
       default:
-        await services.steerRollout(app, change.action, signal);
+        await services.controlRollout(app, change.action, signal);
         return;
     }
   } catch (error) {
-    throw withoutFlags(error, app);
+    throw withoutCliHint(error, app);
   }
 }
 
 /**
  * Strips the command-line hint from a REFUSED error, because the view offers that option in its confirmation prompt.
  */
-function withoutFlags(error: unknown, app: string): unknown {
+function withoutCliHint(error: unknown, app: string): unknown {
   if (!(error instanceof MesoError) || error.code !== 'REFUSED') return error;
-  const { cause, details, message } = nameLocked(error, app);
+  const { cause, details, message } = withLockedAppName(error, app);
   return new MesoError('REFUSED', message, { cause, details });
 }
 
 export async function changeJob(
-  reached: ServicesClient | undefined,
+  client: ServicesClient | undefined,
   { change, job }: { readonly job: string; readonly change: JobChange },
   signal: AbortSignal,
 ): Promise<void> {
-  const services = required(reached);
+  const services = requireServices(client);
   switch (change.action) {
     case 'run':
       await services.runJob(job, {}, signal);
@@ -70,7 +70,7 @@ export async function changeJob(
   }
 }
 
-function required(services: ServicesClient | undefined): ServicesClient {
+function requireServices(services: ServicesClient | undefined): ServicesClient {
   if (services === undefined) throw new MesoError('NO_LEADER', 'nothing runs apps in this cluster now');
   return services;
 }

@@ -27,7 +27,7 @@ export interface ClusterFeedOptions {
   readonly endsWhenRefused?: boolean | undefined;
 }
 
-const REFUSALS: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>([
+const ACCESS_ERROR_CODES: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>([
   'NOT_ALLOWED',
   'NOT_AUTHENTICATED',
   'AUTH_EXPIRED',
@@ -53,7 +53,7 @@ export class ClusterFeed {
       const loss = await this.#follow(signal, backOff);
       if (signal.aborted) return;
       const waitMs = backOff.nextMs();
-      model.disconnected({ reason: reasonOf(loss), retryAtUnixMs: clock.unixMs() + waitMs }, clock.unixMs());
+      model.disconnected({ reason: formatDisconnectReason(loss), retryAtUnixMs: clock.unixMs() + waitMs }, clock.unixMs());
       onChange(1);
       this.#wake = new AbortController();
       await clock.pause(waitMs, AbortSignal.any([signal, this.#wake.signal]));
@@ -82,7 +82,7 @@ export class ClusterFeed {
       return new MesoError('CONNECTION_LOST', 'the event stream ended');
     } catch (error) {
       if (signal.aborted) return asMesoError(error);
-      if (!(error instanceof MesoError) || (endsWhenRefused && REFUSALS.has(error.code))) throw error;
+      if (!(error instanceof MesoError) || (endsWhenRefused && ACCESS_ERROR_CODES.has(error.code))) throw error;
       return error;
     }
   }
@@ -93,7 +93,7 @@ function asMesoError(error: unknown): MesoError {
 }
 
 /** Summarizes a connection error for the header line, for example `m1:5050 refused`. */
-export function reasonOf(error: MesoError): string {
+export function formatDisconnectReason(error: MesoError): string {
   const tried = error.details.tried;
   if (error.code === 'NO_LEADER') return 'no leader';
   if (error.code !== 'NO_MASTER' || !Array.isArray(tried)) return error.message;

@@ -6,7 +6,7 @@ import type { ContainerUsage } from './wish.js';
 const MB = 1024 * 1024;
 
 /** Converts a statistics sample to usage. CPU usage needs two samples, so it is undefined without `earlier`. */
-export function usageOf(
+export function computeContainerUsage(
   sample: mesos.ResourceStatistics,
   earlier: mesos.ResourceStatistics | undefined,
 ): ContainerUsage {

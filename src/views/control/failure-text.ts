@@ -2,7 +2,7 @@
 import { MesoError, messageOf } from '../../base/error.js';
 
 /** The generic text that Mesos returns with every 403 response. */
-const SAYS_NOTHING = '403 Forbidden.';
+const GENERIC_FORBIDDEN_TEXT = '403 Forbidden.';
 
 /** Whether a master or agent denied the caller permission (HTTP 403). A retry would not help. */
 export function isForbidden(error: unknown): error is MesoError {
@@ -12,7 +12,7 @@ export function isForbidden(error: unknown): error is MesoError {
 export function failureText(error: unknown): string {
   if (!isForbidden(error)) return messageOf(error);
   const { reason } = error.details;
-  return typeof reason === 'string' && reason !== SAYS_NOTHING
+  return typeof reason === 'string' && reason !== GENERIC_FORBIDDEN_TEXT
     ? reason
     : 'your account may not do that (mesoctl whoami says what it may)';
 }

@@ -13,7 +13,7 @@ const KIND_OF_TABLE: Readonly<Record<TableName, api.Kind>> = {
 };
 
 /** Looks up an entity by its table and row key. Throws NOT_FOUND if there is no match, and propagates client errors. */
-export async function findThing(
+export async function findEntity(
   client: Pick<OperatorClient, 'find'>,
   { table, key }: { readonly table: TableName; readonly key: string },
   signal: AbortSignal,

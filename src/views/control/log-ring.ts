@@ -8,7 +8,7 @@ import { sanitize } from '../text/width.js';
 export const MAX_LINES = 5_000;
 const MAX_CHARS = 4 * 1024 * 1024;
 const MAX_LINE_CHARS = 4 * 1024;
-const CUT_MARK = ' … (cut)';
+const TRUNCATION_MARK = ' … (cut)';
 /** Number of lines by which the buffer may exceed `MAX_LINES`, so that old lines are dropped in batches. */
 const SLACK_LINES = 1_000;
 /** Maximum number of bytes decoded from one batch. Earlier lines of the batch are only counted as skipped. */
@@ -30,7 +30,7 @@ export class LogRing {
   #lines: string[] = [];
   #chars = 0;
   /** Number of lines that were evicted from the buffer. */
-  #before = 0;
+  #evictedLines = 0;
   #skipped = 0;
   #partial: Uint8Array = new Uint8Array();
   /** Whether to discard the next line because its beginning is missing. */
@@ -44,7 +44,7 @@ export class LogRing {
   /** Appends chunks in file order. Only retained lines are decoded; skipped lines are just counted. */
   push(parts: readonly Uint8Array[]): void {
     let bytes: Uint8Array = Buffer.concat([this.#partial, ...parts]);
-    if (bytes.length > MAX_BATCH_BYTES) bytes = this.#passOver(bytes);
+    if (bytes.length > MAX_BATCH_BYTES) bytes = this.#skipOldest(bytes);
     let from = 0;
     for (;;) {
       const end = bytes.indexOf(NEWLINE, from);
@@ -72,10 +72,10 @@ export class LogRing {
     this.#trim();
     const hasPartial = this.#partial.length > 0 && !this.#dropsFirst;
     const lines = hasPartial ? [...this.#lines, cleanLine(this.#partial)] : [...this.#lines];
-    return { lines, firstLine: this.#before + 1, skipped: this.#skipped };
+    return { lines, firstLine: this.#evictedLines + 1, skipped: this.#skipped };
   }
 
-  #passOver(bytes: Uint8Array): Uint8Array {
+  #skipOldest(bytes: Uint8Array): Uint8Array {
     const cut = bytes.indexOf(NEWLINE, bytes.length - MAX_BATCH_BYTES) + 1;
     let lines = 0;
     for (let at = bytes.indexOf(NEWLINE); at >= 0 && at < cut; at = bytes.indexOf(NEWLINE, at + 1)) lines += 1;
@@ -107,7 +107,7 @@ export class LogRing {
     while (this.#chars > MAX_CHARS) this.#chars -= (this.#lines[drop++] ?? '').length;
     if (drop === 0) return;
     this.#lines = this.#lines.slice(drop);
-    this.#before += drop;
+    this.#evictedLines += drop;
   }
 }
 
@@ -116,5 +116,5 @@ function cleanLine(bytes: Uint8Array): string {
   const end = bytes[bytes.length - 1] === 13 ? bytes.length - 1 : bytes.length;
   const text = new TextDecoder().decode(bytes.subarray(0, isLong ? MAX_LINE_CHARS : end));
   const clean = sanitize(text.replace(TERMINAL_SEQUENCES, ''));
-  return isLong ? `${clean}${CUT_MARK}` : clean;
+  return isLong ? `${clean}${TRUNCATION_MARK}` : clean;
 }

@@ -37,7 +37,7 @@ export class LogTail {
   #status: LogState['status'] = 'opening';
   #note = '';
   #readBytes = 0;
-  #passedBytes = 0;
+  #skippedBytes = 0;
   #version = 0;
 
   constructor(options: LogTailOptions) {
@@ -67,7 +67,7 @@ export class LogTail {
   /** Reads to the end of the file, skipping ahead if the file grows too fast. Returns whether it reached the end. */
   async #catchUp(signal: AbortSignal, isFinal: boolean): Promise<boolean> {
     for (let steps = 0; !signal.aborted; steps++) {
-      if (steps >= MAX_STEPS_BEHIND) await this.#passOver();
+      if (steps >= MAX_STEPS_BEHIND) await this.#skipAhead();
       const { data, skipped, isAtEnd } = await this.#follower.step(isFinal);
       if (skipped) this.#ring.skip(0);
       if (this.#readBytes === 0 && this.#follower.beganInside) this.#ring.dropFirstLine();
@@ -79,10 +79,10 @@ export class LogTail {
     return false;
   }
 
-  async #passOver(): Promise<void> {
+  async #skipAhead(): Promise<void> {
     const bytes = await this.#follower.skipToLast(START_BYTES);
     if (bytes === 0) return;
-    this.#passedBytes += bytes;
+    this.#skippedBytes += bytes;
     this.#ring.skip(Math.round(bytes / (this.#ring.meanLineBytes ?? TYPICAL_LINE_BYTES)));
   }
 
@@ -124,7 +124,7 @@ export class LogTail {
       lines,
       firstLine,
       skipped,
-      totalBytes: this.#readBytes + this.#passedBytes,
+      totalBytes: this.#readBytes + this.#skippedBytes,
       status: this.#status,
       note: this.#note,
       version: this.#version,

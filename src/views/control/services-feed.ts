@@ -9,12 +9,12 @@
 import type { ServicesClient } from '../../services/client/services-client.js';
 import { failureText, isForbidden } from './failure-text.js';
 import {
-  newsOfApp,
-  newsOfApps,
-  newsOfJob,
-  newsOfJobs,
-  type OneService,
-  type ServicesNews,
+  appDetailUpdate,
+  appListUpdate,
+  jobDetailUpdate,
+  jobListUpdate,
+  type AppOrJobRef,
+  type ServicesUpdate,
   type ServicesTopic,
 } from './services-news.js';
 import type { ViewClock } from './wish.js';
@@ -26,40 +26,40 @@ export interface ServicesFeedOptions {
   /** Connects to the services scheduler. Resolves to undefined if the cluster has none. */
   readonly reach: (signal: AbortSignal) => Promise<Services | undefined>;
   readonly clock: ViewClock;
-  readonly onNews: (news: ServicesNews) => void;
+  readonly onNews: (update: ServicesUpdate) => void;
   readonly signal: AbortSignal;
 }
 
 /** The delay after a request: its duration multiplied by `times`, clamped to between `leastMs` and `mostMs`. */
-interface Rest {
+interface DelayPolicy {
   readonly times: number;
   readonly leastMs: number;
   readonly mostMs: number;
 }
 
 /** Delay before a refresh that an event triggered. */
-const PROMPTED: Rest = { times: 10, leastMs: 250, mostMs: 15_000 };
+const EVENT_DELAY: DelayPolicy = { times: 10, leastMs: 250, mostMs: 15_000 };
 /** Delay between full refreshes without an event stream. */
-const POLLED: Rest = { times: 10, leastMs: 2_000, mostMs: 30_000 };
+const POLL_DELAY: DelayPolicy = { times: 10, leastMs: 2_000, mostMs: 30_000 };
 /** Delay between full refreshes while the event stream is open. */
-const UNPROMPTED: Rest = { times: 100, leastMs: 5_000, mostMs: 60_000 };
+const RESYNC_DELAY: DelayPolicy = { times: 100, leastMs: 5_000, mostMs: 60_000 };
 /** A request is reported as slow after this many ms plus twice the duration of the last full refresh. */
 const SLOW_MS = 2_000;
 /**
  * Threshold for refetching items individually. If more than this many items changed, and more than one in every
- * `LIST_COSTS`, fetching the whole list is cheaper.
+ * `ROWS_PER_REQUEST_COST`, fetching the whole list is cheaper.
  */
-const ONE_BY_ONE = 20;
-const LIST_COSTS = 50;
+const MAX_INDIVIDUAL_FETCHES = 20;
+const ROWS_PER_REQUEST_COST = 50;
 
-interface Asked {
+interface RequestTiming {
   readonly endMs: number;
   readonly tookMs: number;
 }
 
-const NEVER: Asked = { endMs: Number.NEGATIVE_INFINITY, tookMs: 0 };
+const NEVER: RequestTiming = { endMs: Number.NEGATIVE_INFINITY, tookMs: 0 };
 
-interface Link {
+interface SchedulerConnection {
   readonly services: Services;
   /** The scheduler's framework ID. Undefined until the scheduler has subscribed to the master. */
   frameworkId: string | undefined;
@@ -70,14 +70,14 @@ interface Link {
 export class ServicesFeed {
   readonly #options: ServicesFeedOptions;
   readonly #changed = new Set<string>();
-  #link: Link | undefined;
+  #link: SchedulerConnection | undefined;
   #mayListen = true;
   #wake = new AbortController();
   #rowCount = 0;
-  #lastOfAll = NEVER;
-  #lastOfChanged = NEVER;
+  #lastFullRefresh = NEVER;
+  #lastPartialRefresh = NEVER;
   /** The delay policy for the next full refresh. */
-  #rest = POLLED;
+  #delayPolicy = POLL_DELAY;
 
   constructor(options: ServicesFeedOptions) {
     this.#options = options;
@@ -89,100 +89,100 @@ export class ServicesFeed {
     signal.addEventListener('abort', () => this.#wake.abort(), { once: true });
     while (!signal.aborted) {
       const nowMs = clock.unixMs();
-      const allInMs = leftOf(this.#rest, this.#lastOfAll, nowMs);
-      const changedInMs = this.#changed.size === 0 ? allInMs : leftOf(PROMPTED, this.#lastOfChanged, nowMs);
-      if (allInMs <= 0) await this.#ask(() => this.#askForAll());
-      else if (changedInMs <= 0) await this.#ask(() => this.#askForChanged());
+      const allInMs = remainingDelayMs(this.#delayPolicy, this.#lastFullRefresh, nowMs);
+      const changedInMs = this.#changed.size === 0 ? allInMs : remainingDelayMs(EVENT_DELAY, this.#lastPartialRefresh, nowMs);
+      if (allInMs <= 0) await this.#refresh(() => this.#fetchAll());
+      else if (changedInMs <= 0) await this.#refresh(() => this.#fetchChanged());
       else {
         this.#wake = new AbortController();
         await clock.pause(Math.min(allInMs, changedInMs), this.#wake.signal);
       }
     }
-    this.#unlink();
+    this.#disconnect();
   }
 
   /** Schedules a refresh of a changed app or job, if the screen shows it. */
-  notice(kind: OneService['kind'], id: string): void {
+  markChanged(kind: AppOrJobRef['kind'], id: string): void {
     const { topic } = this.#options;
     const isOne = 'id' in topic;
     const isShown = isOne ? topic.kind === kind && topic.id === id : topic.kind === `${kind}s`;
-    if (!isShown || this.#rest === PROMPTED || this.#changed.has(id)) return;
+    if (!isShown || this.#delayPolicy === EVENT_DELAY || this.#changed.has(id)) return;
     this.#changed.add(id);
-    if (isOne || this.#changed.size > Math.max(ONE_BY_ONE, this.#rowCount / LIST_COSTS)) {
+    if (isOne || this.#changed.size > Math.max(MAX_INDIVIDUAL_FETCHES, this.#rowCount / ROWS_PER_REQUEST_COST)) {
       this.#changed.clear();
-      this.#rest = PROMPTED;
+      this.#delayPolicy = EVENT_DELAY;
     }
     this.#wake.abort();
   }
 
-  async #ask(ask: () => Promise<ServicesNews>): Promise<void> {
+  async #refresh(request: () => Promise<ServicesUpdate>): Promise<void> {
     const { clock, onNews, signal } = this.#options;
     const answered = new AbortController();
-    void clock.pause(SLOW_MS + 2 * this.#lastOfAll.tookMs, answered.signal).then(() => {
+    void clock.pause(SLOW_MS + 2 * this.#lastFullRefresh.tookMs, answered.signal).then(() => {
       if (!answered.signal.aborted && !signal.aborted) onNews({ kind: 'slow' });
     });
-    const news = await ask().catch((error: unknown) => this.#lose({ kind: 'failed', reason: failureText(error) }));
+    const update = await request().catch((error: unknown) => this.#reset({ kind: 'failed', reason: failureText(error) }));
     answered.abort();
-    if (!signal.aborted) onNews(news);
+    if (!signal.aborted) onNews(update);
   }
 
   /** Drops the connection and schedules a new lookup of the active scheduler. Returns its argument. */
-  #lose(news: ServicesNews): ServicesNews {
-    this.#unlink();
+  #reset(update: ServicesUpdate): ServicesUpdate {
+    this.#disconnect();
     this.#changed.clear();
-    this.#rest = POLLED;
-    this.#lastOfAll = { endMs: this.#options.clock.unixMs(), tookMs: 0 };
-    return news;
+    this.#delayPolicy = POLL_DELAY;
+    this.#lastFullRefresh = { endMs: this.#options.clock.unixMs(), tookMs: 0 };
+    return update;
   }
 
-  async #askForAll(): Promise<ServicesNews> {
+  async #fetchAll(): Promise<ServicesUpdate> {
     const { clock, signal } = this.#options;
-    const link = this.#link?.isListening === true ? this.#link : await this.#relink();
-    if (link === undefined) return this.#lose({ kind: 'none' });
+    const link = this.#link?.isListening === true ? this.#link : await this.#reconnect();
+    if (link === undefined) return this.#reset({ kind: 'none' });
     link.frameworkId ??= await link.services.frameworkId(signal);
     this.#changed.clear();
-    this.#rest = link.isListening ? UNPROMPTED : POLLED;
+    this.#delayPolicy = link.isListening ? RESYNC_DELAY : POLL_DELAY;
     const startMs = clock.unixMs();
-    const news = await allOf(this.#options.topic, link, signal);
-    this.#lastOfAll = { endMs: clock.unixMs(), tookMs: clock.unixMs() - startMs };
-    this.#rowCount = 'rows' in news ? news.rows.length : 0;
-    return news;
+    const update = await fetchTopic(this.#options.topic, link, signal);
+    this.#lastFullRefresh = { endMs: clock.unixMs(), tookMs: clock.unixMs() - startMs };
+    this.#rowCount = 'rows' in update ? update.rows.length : 0;
+    return update;
   }
 
-  async #askForChanged(): Promise<ServicesNews> {
+  async #fetchChanged(): Promise<ServicesUpdate> {
     const { clock, signal, topic } = this.#options;
-    if (this.#link === undefined) return this.#askForAll();
+    if (this.#link === undefined) return this.#fetchAll();
     const { frameworkId, services } = this.#link;
     const ids = [...this.#changed];
     this.#changed.clear();
     const startMs = clock.unixMs();
-    const news =
+    const update =
       topic.kind === 'apps'
-        ? newsOfApps(...(await oneByOne(ids, (id) => services.app(id, signal))), frameworkId)
-        : newsOfJobs(...(await oneByOne(ids, (id) => services.job(id, signal))), frameworkId);
-    this.#lastOfChanged = { endMs: clock.unixMs(), tookMs: clock.unixMs() - startMs };
-    return news;
+        ? appListUpdate(...(await fetchEach(ids, (id) => services.app(id, signal))), frameworkId)
+        : jobListUpdate(...(await fetchEach(ids, (id) => services.job(id, signal))), frameworkId);
+    this.#lastPartialRefresh = { endMs: clock.unixMs(), tookMs: clock.unixMs() - startMs };
+    return update;
   }
 
   /** Reconnects to the scheduler. Resolves once the event stream has opened or failed to open. */
-  async #relink(): Promise<Link | undefined> {
+  async #reconnect(): Promise<SchedulerConnection | undefined> {
     const { reach, signal } = this.#options;
     const frameworkId = this.#link?.frameworkId;
-    this.#unlink();
+    this.#disconnect();
     const services = await reach(signal);
     if (services === undefined) return undefined;
-    const link: Link = { services, frameworkId, isListening: false, over: new AbortController() };
+    const link: SchedulerConnection = { services, frameworkId, isListening: false, over: new AbortController() };
     this.#link = link;
     if (this.#mayListen) await new Promise<void>((resolve) => void this.#listen(link, resolve).then(resolve));
     return link;
   }
 
-  #unlink(): void {
+  #disconnect(): void {
     this.#link?.over.abort();
     this.#link = undefined;
   }
 
-  async #listen(link: Link, onOpen: () => void): Promise<void> {
+  async #listen(link: SchedulerConnection, onOpen: () => void): Promise<void> {
     const { signal } = this.#options;
     const events = link.services.events(AbortSignal.any([signal, link.over.signal]), () => {
       link.isListening = true;
@@ -190,49 +190,49 @@ export class ServicesFeed {
     });
     try {
       for await (const { body } of events) {
-        for (const id of appsIn(body)) this.notice('app', id);
-        if (typeof body.jobId === 'string') this.notice('job', body.jobId);
+        for (const id of appsIn(body)) this.markChanged('app', id);
+        if (typeof body.jobId === 'string') this.markChanged('job', body.jobId);
       }
     } catch (error) {
       // Other errors can be ignored here, because the next request will hit and report them.
       if (isForbidden(error)) this.#mayListen = false;
     }
     link.isListening = false;
-    if (link === this.#link && this.#rest === UNPROMPTED) this.#rest = POLLED;
+    if (link === this.#link && this.#delayPolicy === RESYNC_DELAY) this.#delayPolicy = POLL_DELAY;
     this.#wake.abort();
   }
 }
 
 /** Returns the remaining delay in ms. Setting the clock back does not lengthen the delay. */
-function leftOf({ leastMs, mostMs, times }: Rest, { endMs, tookMs }: Asked, nowMs: number): number {
+function remainingDelayMs({ leastMs, mostMs, times }: DelayPolicy, { endMs, tookMs }: RequestTiming, nowMs: number): number {
   return Math.min(mostMs, Math.max(leastMs, times * tookMs)) - Math.abs(nowMs - endMs);
 }
 
-async function allOf(
+async function fetchTopic(
   topic: ServicesTopic,
-  { frameworkId, services }: Link,
+  { frameworkId, services }: SchedulerConnection,
   signal: AbortSignal,
-): Promise<ServicesNews> {
+): Promise<ServicesUpdate> {
   switch (topic.kind) {
     case 'apps':
-      return newsOfApps(await services.apps(signal), 'others', frameworkId);
+      return appListUpdate(await services.apps(signal), 'others', frameworkId);
     case 'jobs':
-      return newsOfJobs(await services.jobs(signal), 'others', frameworkId);
+      return jobListUpdate(await services.jobs(signal), 'others', frameworkId);
     case 'app':
-      return newsOfApp(await services.app(topic.id, signal), frameworkId);
+      return appDetailUpdate(await services.app(topic.id, signal), frameworkId);
     case 'job':
-      return newsOfJob(await services.job(topic.id, signal), frameworkId);
+      return jobDetailUpdate(await services.job(topic.id, signal), frameworkId);
   }
 }
 
-async function oneByOne<Report>(
+async function fetchEach<Report>(
   ids: readonly string[],
-  ask: (id: string) => Promise<Report | undefined>,
+  request: (id: string) => Promise<Report | undefined>,
 ): Promise<[found: readonly Report[], gone: readonly string[]]> {
   const found: Report[] = [];
   const gone: string[] = [];
   for (const id of ids) {
-    const report = await ask(id);
+    const report = await request(id);
     if (report === undefined) gone.push(id);
     else found.push(report);
   }

@@ -2,25 +2,25 @@
  * Executes the app and job commands of `top`. Follows at most one topic, and none unless a screen shows apps or jobs.
  */
 import type { ServicesClient } from '../../services/client/services-client.js';
-import { appChangeOutcome, jobChangeWords } from '../facts/change-words.js';
+import { appChangeOutcome, jobChangePrompt } from '../facts/change-words.js';
 import { changeApp, changeJob } from './change-services.js';
 import { ServicesFeed } from './services-feed.js';
-import type { ServicesNews, ServicesTopic } from './services-news.js';
+import type { ServicesUpdate, ServicesTopic } from './services-news.js';
 import type { ServicesChange, ViewClock } from './wish.js';
 
-export interface ServicesWishesOptions {
+export interface ServicesDispatcherOptions {
   /** Connects to the services scheduler. Resolves to undefined if the cluster has none. */
   readonly reach: (signal: AbortSignal) => Promise<ServicesClient | undefined>;
   readonly clock: ViewClock;
-  readonly onNews: (news: ServicesNews) => void;
+  readonly onNews: (update: ServicesUpdate) => void;
   readonly signal: AbortSignal;
 }
 
-export class ServicesWishes {
-  readonly #options: ServicesWishesOptions;
+export class ServicesDispatcher {
+  readonly #options: ServicesDispatcherOptions;
   #followed: { readonly feed: ServicesFeed; readonly over: AbortController } | undefined;
 
-  constructor(options: ServicesWishesOptions) {
+  constructor(options: ServicesDispatcherOptions) {
     this.#options = options;
   }
 
@@ -42,13 +42,13 @@ export class ServicesWishes {
   }
 
   /** Sends a change to the scheduler. Resolves to a status message once the change is accepted. */
-  async change(wish: ServicesChange): Promise<string> {
+  async change(command: ServicesChange): Promise<string> {
     const { reach, signal } = this.#options;
     const services = await reach(signal);
-    const isApp = wish.kind === 'change-app';
-    await (isApp ? changeApp(services, wish, signal) : changeJob(services, wish, signal));
+    const isApp = command.kind === 'change-app';
+    await (isApp ? changeApp(services, command, signal) : changeJob(services, command, signal));
     // Refresh explicitly, because some changes produce no event.
-    this.#followed?.feed.notice(isApp ? 'app' : 'job', isApp ? wish.app : wish.job);
-    return isApp ? appChangeOutcome(wish.app, wish.change) : jobChangeWords(wish.job, wish.change).outcome;
+    this.#followed?.feed.markChanged(isApp ? 'app' : 'job', isApp ? command.app : command.job);
+    return isApp ? appChangeOutcome(command.app, command.change) : jobChangePrompt(command.job, command.change).outcome;
   }
 }

@@ -1,16 +1,16 @@
 /** Tails a file in a task's sandbox, even if the agent's address changes. */
 
 import { MesoError } from '../../base/error.js';
-import { RoamingAgent } from '../../client/roaming-agent.js';
+import { RelocatingAgentClient } from '../../client/roaming-agent.js';
 import { isTerminal } from '../../wire/task-state.js';
 import type { ClusterModel } from '../model/cluster-model.js';
 import { failureText } from './failure-text.js';
 import { LogTail } from './log-tail.js';
 import { addressOfAgent, findSandbox } from './sandbox-place.js';
-import type { AgentWorld } from './task-usage.js';
+import type { AgentAccessDeps } from './task-usage.js';
 import type { LogState } from './wish.js';
 
-export interface LogSubject {
+export interface TaskLogRef {
   readonly taskKey: string;
   readonly file: 'stdout' | 'stderr';
 }
@@ -20,19 +20,19 @@ export interface LogSubject {
  * errors are reported through `onState`.
  */
 export async function followTaskLog(
-  { model, connect, clock }: AgentWorld,
-  { taskKey, file }: LogSubject,
+  { model, connect, clock }: AgentAccessDeps,
+  { taskKey, file }: TaskLogRef,
   onState: (state: LogState) => void,
   signal: AbortSignal,
 ): Promise<void> {
   const row = model.tables.tasks.get(taskKey);
-  let client: RoamingAgent | undefined;
+  let client: RelocatingAgentClient | undefined;
   try {
     if (row === undefined) throw new MesoError('NOT_FOUND', 'the task is not known any more');
     const { agent, path, agentText } = findSandbox(model, row);
     const find = () => Promise.resolve(addressOfAgent(model, row.task.agent_id?.value ?? ''));
     const { agentId } = agent;
-    const files = new RoamingAgent({
+    const files = new RelocatingAgentClient({
       address: agent,
       find,
       connect: (address) => connect({ ...address, agentId }),
@@ -67,6 +67,6 @@ function hasEnded(model: ClusterModel, taskKey: string): boolean {
   return row === undefined || isTerminal(row.task.state);
 }
 
-function failedLog({ taskKey, file }: LogSubject, note: string): LogState {
+function failedLog({ taskKey, file }: TaskLogRef, note: string): LogState {
   return { taskKey, file, lines: [], firstLine: 1, skipped: 0, totalBytes: 0, status: 'failed', note, version: 1 };
 }

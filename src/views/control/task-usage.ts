@@ -1,24 +1,24 @@
 /** Polls an agent for the resource usage of a task's container. */
 import type { AgentClient } from '../../client/agent-client.js';
-import type { AgentPlace } from '../../client/agent-place.js';
+import type { AgentEndpoint } from '../../client/agent-place.js';
 import type { UsagePoint } from '../../wire/gen/mesoctl-agent.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isTerminal } from '../../wire/task-state.js';
-import { containerOf } from '../facts/task-detail.js';
+import { taskContainerId } from '../facts/task-detail.js';
 import type { ClusterModel } from '../model/cluster-model.js';
-import { usageOf } from './container-usage.js';
+import { computeContainerUsage } from './container-usage.js';
 import { findSandbox } from './sandbox-place.js';
 import type { ContainerUsage, ViewClock } from './wish.js';
 
 /** The dependencies needed to locate and poll a task's agent. */
-export interface AgentWorld {
+export interface AgentAccessDeps {
   readonly model: ClusterModel;
-  readonly connect: (agent: AgentPlace) => AgentClient;
+  readonly connect: (agent: AgentEndpoint) => AgentClient;
   readonly clock: ViewClock;
 }
 
-export interface SamplingPace {
+export interface SamplingOptions {
   readonly everyMs: number;
   /** Maximum number of samples to take. */
   readonly samples: number;
@@ -28,17 +28,17 @@ export interface SamplingPace {
  * Polls a container's usage until all samples are taken, the container is gone, or `signal` aborts. CPU usage is
  * available from the second sample. Propagates client errors.
  */
-export async function followUsage(
-  { model, connect, clock }: AgentWorld,
+export async function pollTaskUsage(
+  { model, connect, clock }: AgentAccessDeps,
   { key, match }: { readonly key: string; readonly match: api.Response_Match },
-  { everyMs, samples }: SamplingPace,
+  { everyMs, samples }: SamplingOptions,
   show: (usage: ContainerUsage) => void,
   signal: AbortSignal,
 ): Promise<void> {
   const row = model.tables.tasks.get(key);
   if (row === undefined || isTerminal(row.task.state)) return;
   const { agent, executorId } = findSandbox(model, row);
-  const subject = { task: row.task, executorId, containerId: containerOf(match) };
+  const subject = { task: row.task, executorId, containerId: taskContainerId(match) };
   const client = connect(agent);
   try {
     let before: mesos.ResourceStatistics | undefined;
@@ -46,7 +46,7 @@ export async function followUsage(
       if (taken > 0) await clock.pause(everyMs, signal);
       const now = await sample(client, subject, signal);
       if (now === undefined) return;
-      show(usageOf(now, before));
+      show(computeContainerUsage(now, before));
       before = now;
     }
   } finally {
@@ -58,13 +58,13 @@ export async function followUsage(
  * Fetches a container's usage history, oldest first. Also works for a recently terminated task. Propagates client
  * errors, including REFUSED from an agent too old to support the call.
  */
-export async function askUsage(
-  { model, connect }: AgentWorld,
+export async function fetchUsageHistory(
+  { model, connect }: AgentAccessDeps,
   { key, match }: { readonly key: string; readonly match: api.Response_Match },
   signal: AbortSignal,
 ): Promise<readonly UsagePoint[]> {
   const row = model.tables.tasks.get(key);
-  const container_id = containerOf(match);
+  const container_id = taskContainerId(match);
   if (row === undefined || container_id === undefined) return [];
   const client = connect(findSandbox(model, row).agent);
   try {
@@ -78,7 +78,7 @@ export async function askUsage(
   }
 }
 
-interface Subject {
+interface TaskContainerRef {
   readonly task: api.Task;
   readonly executorId: string;
   readonly containerId: mesos.ContainerID | undefined;
@@ -87,7 +87,7 @@ interface Subject {
 /** Fetches the statistics of the executor's container, or of the task's nested container if it is in a task group. */
 async function sample(
   client: AgentClient,
-  { containerId, executorId, task }: Subject,
+  { containerId, executorId, task }: TaskContainerRef,
   signal: AbortSignal,
 ): Promise<mesos.ResourceStatistics | undefined> {
   const isNested = task.in_group === true;

@@ -2,7 +2,7 @@
 import type { Response_Match } from '../../wire/gen/mesoctl-api.js';
 import type { TableName } from '../facts/rows.js';
 import type { AppChange, JobChange } from '../facts/service-rows.js';
-import type { ServicesNews, ServicesTopic } from './services-news.js';
+import type { ServicesUpdate, ServicesTopic } from './services-news.js';
 
 /** The clock that is injected into views. */
 export interface ViewClock {
@@ -12,7 +12,7 @@ export interface ViewClock {
 }
 
 /** Opens a shell in a running task. The shell owns the terminal until it exits. The result goes to `onActionDone`. */
-export interface ShellWish {
+export interface OpenShellCommand {
   readonly kind: 'open-shell';
   readonly frameworkId: string;
   readonly taskId: string;
@@ -23,14 +23,14 @@ export type ServicesChange =
   | { readonly kind: 'change-app'; readonly app: string; readonly change: AppChange }
   | { readonly kind: 'change-job'; readonly job: string; readonly change: JobChange };
 
-/** A UI command that requires I/O. Its result is delivered through `WishAnswers`. */
-export type OutsideWish =
+/** A UI command that requires I/O. Its result is delivered through `CommandResultListener`. */
+export type IoCommand =
   /** Resubscribes to the master's event stream immediately. */
   | { readonly kind: 'reconnect' }
   /** Kills a task, after the user has confirmed. The result goes to `onActionDone`. */
   | { readonly kind: 'kill-task'; readonly frameworkId: string; readonly taskId: string }
   | { readonly kind: 'teardown-framework'; readonly frameworkId: string }
-  | ShellWish
+  | OpenShellCommand
   | ServicesChange
   /** Subscribes to an app or job topic, replacing the previous subscription. Updates go to `onServices`. */
   | { readonly kind: 'follow-services'; readonly topic: ServicesTopic }
@@ -45,9 +45,9 @@ export type OutsideWish =
   /** Saves log lines to a local file. `onActionDone` receives the file name. */
   | { readonly kind: 'save-log'; readonly taskKey: string; readonly lines: readonly string[] };
 
-export interface WishAnswers {
+export interface CommandResultListener {
   onLog(state: LogState): void;
-  onServices(news: ServicesNews): void;
+  onServices(update: ServicesUpdate): void;
   /** Receives the result of an action, as one line for the status bar. */
   onActionDone(outcome: { readonly ok: boolean; readonly text: string }): void;
   onDetail(table: TableName, key: string, detail: DetailState): void;

@@ -6,25 +6,25 @@
 import { MesoError } from '../../base/error.js';
 import { formatCount, formatTime } from '../../base/text/format.js';
 import type { AgentClient } from '../../client/agent-client.js';
-import type { AgentPlace } from '../../client/agent-place.js';
+import type { AgentEndpoint } from '../../client/agent-place.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import type { TableName } from '../facts/rows.js';
 import type { ClusterModel } from '../model/cluster-model.js';
 import { failureText } from './failure-text.js';
-import { findThing } from './find-thing.js';
-import { explain } from './reasons.js';
-import { ServicesWishes, type ServicesWishesOptions } from './services-wishes.js';
+import { findEntity } from './find-thing.js';
+import { explainEntity } from './reasons.js';
+import { ServicesDispatcher, type ServicesDispatcherOptions } from './services-wishes.js';
 import { followTaskLog } from './task-log.js';
-import { followUsage } from './task-usage.js';
-import type { ContainerUsage, LogState, OutsideWish, ShellWish, ViewClock, WishAnswers } from './wish.js';
+import { pollTaskUsage } from './task-usage.js';
+import type { ContainerUsage, LogState, IoCommand, OpenShellCommand, ViewClock, CommandResultListener } from './wish.js';
 
-export interface WishesOptions {
+export interface CommandDispatcherOptions {
   readonly client: Pick<OperatorClient, 'killTask' | 'teardown' | 'find' | 'why'>;
   readonly model: ClusterModel;
-  readonly connect: (agent: AgentPlace) => AgentClient;
-  readonly reachServices: ServicesWishesOptions['reach'];
-  readonly ui: WishAnswers;
+  readonly connect: (agent: AgentEndpoint) => AgentClient;
+  readonly reachServices: ServicesDispatcherOptions['reach'];
+  readonly ui: CommandResultListener;
   readonly clock: ViewClock;
   /** Called after a result was delivered to the screens, to trigger a redraw. */
   readonly onAnswer: () => void;
@@ -32,72 +32,72 @@ export interface WishesOptions {
   /** Writes `text` to a new file. Must never overwrite an existing file. */
   readonly save: (name: string, text: string) => Promise<void>;
   /** Runs an interactive shell in a task. Resolves to a status message when the shell exits. */
-  readonly openShell: (wish: ShellWish) => Promise<string>;
+  readonly openShell: (command: OpenShellCommand) => Promise<string>;
   readonly signal: AbortSignal;
 }
 
 const SAMPLE_MS = 1_000;
 
-export class Wishes {
-  readonly #options: WishesOptions;
-  readonly #services: ServicesWishes;
+export class CommandDispatcher {
+  readonly #options: CommandDispatcherOptions;
+  readonly #services: ServicesDispatcher;
   #log = new AbortController();
   #detail = new AbortController();
 
-  constructor(options: WishesOptions) {
+  constructor(options: CommandDispatcherOptions) {
     this.#options = options;
     const { clock, onAnswer, reachServices, signal, ui } = options;
-    this.#services = new ServicesWishes({
+    this.#services = new ServicesDispatcher({
       reach: reachServices,
       clock,
-      onNews: (news) => {
-        ui.onServices(news);
+      onNews: (update) => {
+        ui.onServices(update);
         onAnswer();
       },
       signal,
     });
   }
 
-  carryOut(wish: OutsideWish): void {
-    switch (wish.kind) {
+  carryOut(command: IoCommand): void {
+    switch (command.kind) {
       case 'reconnect':
         this.#options.reconnect();
         return;
       case 'kill-task':
-        void this.#act(() => this.#kill(wish));
+        void this.#runAction(() => this.#kill(command));
         return;
       case 'teardown-framework':
-        void this.#act(() => this.#teardown(wish.frameworkId));
+        void this.#runAction(() => this.#teardown(command.frameworkId));
         return;
       case 'open-shell':
-        void this.#act(() => this.#options.openShell(wish));
+        void this.#runAction(() => this.#options.openShell(command));
         return;
       case 'change-app':
       case 'change-job':
-        void this.#act(() => this.#services.change(wish));
+        void this.#runAction(() => this.#services.change(command));
         return;
       case 'follow-services':
-        this.#services.follow(wish.topic);
+        this.#services.follow(command.topic);
         return;
       case 'stop-services':
         this.#services.stop();
         return;
       case 'save-log':
-        void this.#act(() => this.#save(wish));
+        void this.#runAction(() => this.#save(command));
         return;
       case 'fetch-detail':
         this.#detail.abort();
         this.#detail = new AbortController();
-        void this.#fetchDetail(wish, AbortSignal.any([this.#options.signal, this.#detail.signal]));
+        void this.#fetchDetail(command, AbortSignal.any([this.#options.signal, this.#detail.signal]));
         return;
       case 'fetch-why':
-        void this.#fetchWhy(wish);
+        void this.#fetchWhy(command);
         return;
       case 'follow-log':
         this.#stopLog();
         void followTaskLog(
           this.#options,
-          wish,
+          command,
           (state) => this.#showLog(state),
           AbortSignal.any([this.#options.signal, this.#log.signal]),
         );
@@ -107,7 +107,7 @@ export class Wishes {
     }
   }
 
-  async #act(action: () => Promise<string>): Promise<void> {
+  async #runAction(action: () => Promise<string>): Promise<void> {
     const { ui, onAnswer } = this.#options;
     try {
       ui.onActionDone({ ok: true, text: await action() });
@@ -149,15 +149,15 @@ export class Wishes {
   async #fetchWhy({ table, key }: { readonly table: TableName; readonly key: string }): Promise<void> {
     const { model, ui, clock, client, onAnswer } = this.#options;
     const now = model.masterTime(clock.unixMs());
-    ui.onWhy(table, key, await explain(model, { table, key, now }, client));
+    ui.onWhy(table, key, await explainEntity(model, { table, key, now }, client));
     onAnswer();
   }
 
-  async #fetchDetail(wish: { readonly table: TableName; readonly key: string }, signal: AbortSignal): Promise<void> {
-    const { table, key } = wish;
+  async #fetchDetail(command: { readonly table: TableName; readonly key: string }, signal: AbortSignal): Promise<void> {
+    const { table, key } = command;
     const { ui, onAnswer } = this.#options;
     try {
-      const match = await findThing(this.#options.client, { table, key }, signal);
+      const match = await findEntity(this.#options.client, { table, key }, signal);
       const show = (usage?: ContainerUsage) => {
         if (signal.aborted) return;
         ui.onDetail(table, key, { kind: 'found', match, usage });
@@ -179,7 +179,7 @@ export class Wishes {
     show: (usage: ContainerUsage) => void,
   ): Promise<void> {
     try {
-      await followUsage(this.#options, subject, { everyMs: SAMPLE_MS, samples: 2 }, show, signal);
+      await pollTaskUsage(this.#options, subject, { everyMs: SAMPLE_MS, samples: 2 }, show, signal);
     } catch (error) {
       if (!(error instanceof MesoError) && !signal.aborted) throw error;
     }

@@ -1,11 +1,11 @@
 /** Detail fields of one agent, derived from the master's FIND response. Pure. */
-import { thousandths } from '../../base/text/format.js';
+import { roundToThousandths } from '../../base/text/format.js';
 import type { Network } from '../../wire/gen/mesoctl-agent.js';
 import type { Agent, Amounts, Response_Match } from '../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { AGENT_JSON } from './agent.js';
-import { judgeAgent } from './health.js';
-import { type JsonField, json, jsonList, recordOf } from './json.js';
+import { assessAgentHealth } from './health.js';
+import { type JsonField, json, jsonList, toJsonRecord } from './json.js';
 import type { AgentRow } from './rows.js';
 
 export type AgentMatch = Response_Match & {
@@ -33,7 +33,7 @@ export interface AgentRole {
 
 export function agentRow(agent: Agent): AgentRow {
   const usage = agent.usage ?? { agent_id: agent.agent_id };
-  return { key: agent.agent_id.value, agent, usage, ...judgeAgent(agent) };
+  return { key: agent.agent_id.value, agent, usage, ...assessAgentHealth(agent) };
 }
 
 const ROLE_JSON: readonly JsonField<AgentRole>[] = [
@@ -46,7 +46,7 @@ const ROLE_JSON: readonly JsonField<AgentRole>[] = [
 const CONTAINER_JSON: readonly JsonField<StandaloneContainer>[] = [
   json('id', 'text', ({ id }) => id),
   json('pid', 'count?', ({ pid }) => pid),
-  json('mem_mb', 'number?', ({ memMb }) => memMb && thousandths(memMb), 'Memory that it uses.'),
+  json('mem_mb', 'number?', ({ memMb }) => memMb && roundToThousandths(memMb), 'Memory that it uses.'),
 ];
 
 const NETWORK_JSON: readonly JsonField<Network>[] = [
@@ -74,7 +74,7 @@ export const AGENT_DETAIL_JSON: readonly JsonField<AgentMatch>[] = [
 ];
 
 export function agentDetailRecord(match: AgentMatch): object {
-  return { ...recordOf(AGENT_JSON, agentRow(match.agent)), ...recordOf(AGENT_DETAIL_JSON, match) };
+  return { ...toJsonRecord(AGENT_JSON, agentRow(match.agent)), ...toJsonRecord(AGENT_DETAIL_JSON, match) };
 }
 
 export function capabilityNames(capabilities: readonly { readonly type?: string | undefined }[] = []): string[] {

@@ -7,11 +7,11 @@ import { DEFAULT_AGENT_PORT, hostAndPort } from '../../net/address.js';
 import { formatAttributeValue } from '../../offers/resources/attributes.js';
 import * as api from '../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { freeOf } from './amounts.js';
-import { column, type Field, field, foreign, problemField, severityField, whyField } from './field.js';
+import { freeAmounts } from './amounts.js';
+import { column, type Field, field, sanitizeCell, problemField, severityField, whyField } from './field.js';
 import { agentStateName } from './health.js';
-import { type JsonField, json, jsonWord } from './json.js';
-import { JUDGEMENT_JSON } from './judgement-json.js';
+import { type JsonField, json, jsonEnum } from './json.js';
+import { SEVERITY_JSON } from './judgement-json.js';
 import type { AgentRow } from './rows.js';
 
 const STATES = [...api.Agent_State.numberOf.keys(), 'FULL'];
@@ -23,7 +23,7 @@ export const AGENT_FIELDS: readonly Field<AgentRow>[] = [
     priority: 1,
     width: 6,
     maxWidth: 24,
-    text: ({ key }, { shortId }) => foreign(shortId(key)),
+    text: ({ key }, { shortId }) => sanitizeCell(shortId(key)),
   }),
   column('host', 'text', ({ agent }) => agent.hostname, {
     aliases: ['hostname', 'name'],
@@ -94,7 +94,7 @@ export const AGENT_FIELDS: readonly Field<AgentRow>[] = [
 export const AGENT_JSON: readonly JsonField<AgentRow>[] = [
   json('id', 'text', ({ key }) => key),
   json('hostname', 'text?', ({ agent }) => agent.hostname),
-  jsonWord('state', STATES, ({ agent }) => agentStateName(agent)),
+  jsonEnum('state', STATES, ({ agent }) => agentStateName(agent)),
   json(
     'full',
     'text?',
@@ -137,11 +137,11 @@ export const AGENT_JSON: readonly JsonField<AgentRow>[] = [
   json(
     'free',
     'amounts?',
-    ({ agent: { total }, usage }) => total && freeOf(total, usage.allocated, usage.offered, usage.others),
+    ({ agent: { total }, usage }) => total && freeAmounts(total, usage.allocated, usage.offered, usage.others),
     'total - allocated - offered - others',
   ),
   json('tasks', 'count', ({ usage }) => usage.tasks, 'Live ones.'),
-  ...JUDGEMENT_JSON,
+  ...SEVERITY_JSON,
 ];
 
 /** Returns the address of the agent's API, such as `10.0.0.7:5051` or `[fd00::7]:5051`. */

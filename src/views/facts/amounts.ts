@@ -27,7 +27,7 @@ export const RESOURCE_KINDS: readonly ResourceKind[] = [
 ];
 
 /** Subtracts all `taken` amounts from `total`, clamping each resource at 0. */
-export function freeOf(total: api.Amounts, ...taken: readonly (api.Amounts | undefined)[]): Amounts {
+export function freeAmounts(total: api.Amounts, ...taken: readonly (api.Amounts | undefined)[]): Amounts {
   const left = (name: keyof Amounts) =>
     Math.max(
       0,
@@ -36,12 +36,12 @@ export function freeOf(total: api.Amounts, ...taken: readonly (api.Amounts | und
   return { cpus: left('cpus'), gpus: left('gpus'), mem_mb: left('mem_mb'), disk_mb: left('disk_mb') };
 }
 
-export function hasSome(amounts: api.Amounts): boolean {
+export function hasNonZeroAmount(amounts: api.Amounts): boolean {
   return RESOURCE_KINDS.some(({ name }) => (amounts[name] ?? 0) > 0);
 }
 
 /** Formats the non-zero amounts as `4 cpu 8G mem`, or `-` if all are zero. */
-export function amountsInWords(amounts: api.Amounts = {}): string {
+export function formatAmountList(amounts: api.Amounts = {}): string {
   const words = RESOURCE_KINDS.flatMap(({ name, heading, format }) =>
     (amounts[name] ?? 0) > 0 ? [`${format(amounts[name] ?? 0)} ${heading.toLowerCase()}`] : [],
   );
@@ -49,6 +49,6 @@ export function amountsInWords(amounts: api.Amounts = {}): string {
 }
 
 /** Formats a size as `8G`, or `-` if it is zero. */
-export function sizeOrNone(mb = 0): string {
+export function formatSizeOrDash(mb = 0): string {
   return mb <= 0 ? '-' : formatSize(mb);
 }

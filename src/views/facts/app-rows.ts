@@ -4,8 +4,8 @@ import { hostAndPort } from '../../net/address.js';
 import type { AppReport, JobReport } from '../../services/http/reports.js';
 import { failedCheckCauseOf } from '../../services/http/reports.js';
 import { hasPersistentData, noteOfApp, rolloutText, severityOfApp } from './app.js';
-import { rankOf } from './health.js';
-import { isLive, isSuspended, scheduleText, severityOfRun } from './job.js';
+import { severityRank } from './health.js';
+import { isRunActive, isSuspended, scheduleText, severityOfRun } from './job.js';
 import type {
   AppDetail,
   AppFailure,
@@ -46,7 +46,7 @@ export function appDetail(report: AppReport, frameworkId: string | undefined): A
   return {
     row: appRow(report),
     role: report.spec.role,
-    program: programOf(report.spec),
+    program: formatSpecCommand(report.spec),
     addresses: report.addresses,
     rollout: appRollout(report),
     isLocked: report.deployments.length > 0,
@@ -84,7 +84,7 @@ function appVersions({ versions }: AppReport): readonly AppVersion[] {
 }
 
 /** Returns what an app or job runs: its shell command, or otherwise its image name and arguments. */
-export function programOf({ args, cmd, container }: Pick<AppReport['spec'], 'args' | 'cmd' | 'container'>): string {
+export function formatSpecCommand({ args, cmd, container }: Pick<AppReport['spec'], 'args' | 'cmd' | 'container'>): string {
   if (cmd !== undefined) return cmd;
   const image = container?.docker?.image;
   return [...(image === undefined ? [] : [image]), ...(args === undefined ? [] : [shellCommand(args)])].join(' ');
@@ -99,7 +99,7 @@ export function instanceRows({ instances = [], rollout }: AppReport, frameworkId
     const port = place?.ports.find((candidate) => candidate !== null) ?? null;
     return {
       key: id,
-      ...standingOf(instance),
+      ...instanceStatus(instance),
       isOld: rollout !== undefined && version !== rollout.to,
       task: place === undefined || frameworkId === undefined ? '' : `${frameworkId}/${taskId}`,
       agentId: place?.agentId ?? '',
@@ -108,14 +108,14 @@ export function instanceRows({ instances = [], rollout }: AppReport, frameworkId
       since: phaseSince / 1000,
     };
   });
-  return rows.sort((a, b) => rankOf(a.severity) - rankOf(b.severity) || b.since - a.since);
+  return rows.sort((a, b) => severityRank(a.severity) - severityRank(b.severity) || b.since - a.since);
 }
 
 function isServing({ isReady, phase }: Instance): boolean {
   return phase === 'running' && isReady;
 }
 
-function standingOf(instance: Instance): Pick<InstanceRow, 'severity' | 'state' | 'note'> {
+function instanceStatus(instance: Instance): Pick<InstanceRow, 'severity' | 'state' | 'note'> {
   const { isHealthy, notBefore, phase, task } = instance;
   const message = task?.message ?? '';
   switch (phase) {
@@ -165,7 +165,7 @@ export function jobDetail(report: JobReport, frameworkId: string | undefined): J
   return {
     row: jobRow(report, frameworkId),
     role: report.spec.run.role,
-    program: programOf(report.spec.run),
+    program: formatSpecCommand(report.spec.run),
     rows: report.runs.map((run) => runRow(run, frameworkId)),
   };
 }
@@ -173,12 +173,12 @@ export function jobDetail(report: JobReport, frameworkId: string | undefined): J
 export function runRow(run: Run, frameworkId: string | undefined): RunRow {
   const { dueAt, endedAt, exitStatus, id, message, place, startedAt, state, taskId } = run;
   const status = exitStatus === undefined || exitStatus === 0 ? [] : [`exit status ${exitStatus}`];
-  const isTold = exitStatus === undefined && message !== undefined && message !== '';
+  const showsMessage = exitStatus === undefined && message !== undefined && message !== '';
   return {
     key: id,
     severity: severityOfRun(run),
     state,
-    note: [...status, ...(isTold ? [message] : [])].join(': '),
+    note: [...status, ...(showsMessage ? [message] : [])].join(': '),
     at: (endedAt ?? startedAt ?? dueAt) / 1000,
     startedAt: startedAt === undefined ? null : startedAt / 1000,
     endedAt: endedAt === undefined ? null : endedAt / 1000,
@@ -189,6 +189,6 @@ export function runRow(run: Run, frameworkId: string | undefined): RunRow {
 }
 
 function stepOf(run: Run): RunRow['step'] {
-  if (isLive(run)) return run.ending === undefined ? 'stop' : null;
+  if (isRunActive(run)) return run.ending === undefined ? 'stop' : null;
   return run.state === 'succeeded' ? null : 'retry';
 }

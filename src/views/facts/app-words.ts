@@ -3,10 +3,10 @@ import { formatCount, formatCounted } from '../../base/text/format.js';
 import type { Severity } from './rows.js';
 import type { AppRow, JobRow } from './service-rows.js';
 
-export const NO_SERVICES = 'Nothing runs apps in this cluster. Start its masters with services:';
-export const START_SERVICES = 'mesoctl master start --services';
-export const FIRST_APP = "mesoctl app run hello --port http -- 'python3 -m http.server $PORT'";
-export const FIRST_JOB = 'mesoctl job run once -- echo done';
+export const NO_SERVICES_MESSAGE = 'Nothing runs apps in this cluster. Start its masters with services:';
+export const START_SERVICES_COMMAND = 'mesoctl master start --services';
+export const EXAMPLE_APP_COMMAND = "mesoctl app run hello --port http -- 'python3 -m http.server $PORT'";
+export const EXAMPLE_JOB_COMMAND = 'mesoctl job run once -- echo done';
 
 interface AppCounts {
   readonly total: number;
@@ -14,14 +14,14 @@ interface AppCounts {
   readonly complete: number;
 }
 
-interface Head {
+interface Headline {
   readonly title: string;
   readonly severity?: Severity;
   readonly lead?: string;
 }
 
 /** The phrase that follows an app's name in a headline, by app state. */
-const STANDINGS: Readonly<Record<string, string>> = {
+const STATE_PHRASES: Readonly<Record<string, string>> = {
   failing: 'keeps failing',
   degraded: 'lacks instances',
   waiting: 'waits for room',
@@ -30,40 +30,40 @@ const STANDINGS: Readonly<Record<string, string>> = {
   deleting: 'is being deleted',
   suspended: 'is suspended',
 };
-const MOST_NAMED = 2;
+const MAX_NAMED_APPS = 2;
 
 /** Builds the headline of the app list, which names the first few apps with problems. */
-export function headOfApps({ complete, rows, total }: AppCounts & { readonly rows: readonly AppRow[] }): Head {
+export function appListHeadline({ complete, rows, total }: AppCounts & { readonly rows: readonly AppRow[] }): Headline {
   if (total === 0) return { title: 'Apps' };
-  const lead = completeText({ complete, total });
-  const troubled = rows.filter(({ severity }) => severity === 'bad' || severity === 'waiting');
-  const [worst] = troubled;
+  const lead = readyAppsText({ complete, total });
+  const withProblems = rows.filter(({ severity }) => severity === 'bad' || severity === 'waiting');
+  const [worst] = withProblems;
   if (worst === undefined) return { title: complete === total ? 'All apps run' : 'Apps', lead };
-  const named = troubled
-    .slice(0, MOST_NAMED)
-    .map(({ key, problem, state }) => `${key} ${STANDINGS[state] ?? problem ?? state}`);
-  const more = troubled.length - named.length;
+  const named = withProblems
+    .slice(0, MAX_NAMED_APPS)
+    .map(({ key, problem, state }) => `${key} ${STATE_PHRASES[state] ?? problem ?? state}`);
+  const more = withProblems.length - named.length;
   const title = `${named.join(', ')}${more > 0 ? `, and ${formatCount(more)} more` : ''}`;
   return { title, severity: worst.severity, lead };
 }
 
-export function completeText({ complete, total }: AppCounts): string {
+export function readyAppsText({ complete, total }: AppCounts): string {
   return `${formatCount(complete)} of ${formatCounted(total, 'app')} ${complete === 1 ? 'has' : 'have'} all instances ready.`;
 }
 
-export function headOfApp(row: AppRow): Head {
+export function appHeadline(row: AppRow): Headline {
   const { failure, key, note, problem, severity, state } = row;
-  const title = `${key} ${STANDINGS[state] ?? problem ?? 'runs'}`;
+  const title = `${key} ${STATE_PHRASES[state] ?? problem ?? 'runs'}`;
   const last = failure === null || severity === 'normal' ? '' : ` Last failure: ${failure.text}.`;
-  return { title, severity, lead: `${readyText(row)}. ${note}${last}` };
+  return { title, severity, lead: `${readyInstancesText(row)}. ${note}${last}` };
 }
 
-export function readyText({ ready, wanted }: AppRow): string {
+export function readyInstancesText({ ready, wanted }: AppRow): string {
   return `${formatCount(ready)} of ${formatCounted(wanted, 'instance')} ready`;
 }
 
 /** Shortens an instance ID such as `shop_web.instance-7f3a...` to `7f3a2c91`. */
-export function shortInstance(key: string): string {
+export function shortInstanceId(key: string): string {
   return key
     .slice(key.lastIndexOf('.') + 1)
     .replace(/^instance-/, '')
@@ -75,7 +75,7 @@ export function titleOfJob({ key, last }: JobRow): string {
 }
 
 /** Describes a job that has no scheduled next run and only runs on demand. */
-export function whenAskedText({ isSuspended }: JobRow): string {
+export function onDemandJobText({ isSuspended }: JobRow): string {
   return isSuspended
     ? 'It is suspended: it runs only when somebody asks for it.'
     : 'It runs when somebody asks for it.';

@@ -20,7 +20,7 @@ export function severityOfApp({ problem, state }: Pick<AppReport, 'problem' | 's
   return problem === undefined || SEVERITY[state] === 'bad' ? SEVERITY[state] : problem.severity;
 }
 
-const REJECTS: Readonly<Record<string, string>> = {
+const OFFER_REJECTION_TEXTS: Readonly<Record<string, string>> = {
   UnfulfilledRole: 'are not for its role',
   UnfulfilledConstraint: 'do not meet its constraints',
   NoCorrespondingReservationFound: 'lack its reservation',
@@ -36,15 +36,15 @@ const REJECTS: Readonly<Record<string, string>> = {
 /**
  * Summarizes why the offers for a waiting app were declined, with a count per reason. Undefined if none was declined.
  */
-export function rejectText(wait: AppReport['wait']): string | undefined {
+export function offerRejectionText(wait: AppReport['wait']): string | undefined {
   const rejects = (wait?.offers.rejects ?? []).filter(({ declined }) => declined > 0);
   const [first] = rejects;
   if (first === undefined) return undefined;
-  const parts = rejects.map(({ declined, reason }) => `${declined} ${REJECTS[reason] ?? reason}`);
+  const parts = rejects.map(({ declined, reason }) => `${declined} ${OFFER_REJECTION_TEXTS[reason] ?? reason}`);
   return `Of ${formatCounted(first.processed, 'offer')} ${parts.join(', ')}.`;
 }
 
-const ROLLOUTS: Readonly<Record<NonNullable<AppReport['rollout']>['state'], string>> = {
+const ROLLOUT_TEXTS: Readonly<Record<NonNullable<AppReport['rollout']>['state'], string>> = {
   blocked: 'The new version waits for other apps',
   rolling: 'A new version takes over',
   awaiting: 'The first new instances are ready, and the rest waits to be promoted',
@@ -57,14 +57,14 @@ const ROLLOUTS: Readonly<Record<NonNullable<AppReport['rollout']>['state'], stri
 };
 
 /** Rollout texts for an app's first deployment, which has no previous version. */
-const FIRST_ROLLOUTS: Partial<typeof ROLLOUTS> = {
+const FIRST_ROLLOUT_TEXTS: Partial<typeof ROLLOUT_TEXTS> = {
   blocked: 'It waits for other apps',
   rolling: 'It starts for the first time',
   done: 'It has started',
 };
 
 /** Rollout texts for a deployment that only changes the instance count. */
-const SCALINGS: Partial<typeof ROLLOUTS> = {
+const SCALING_TEXTS: Partial<typeof ROLLOUT_TEXTS> = {
   blocked: 'It waits for other apps',
   rolling: 'The number of its instances changes',
   done: 'The number of its instances has changed',
@@ -72,8 +72,8 @@ const SCALINGS: Partial<typeof ROLLOUTS> = {
 
 /** Describes the state of an app's rollout, followed by the reason if there is one. */
 export function rolloutText({ from, reason, state, to }: NonNullable<AppReport['rollout']>): string {
-  const own = from === undefined ? FIRST_ROLLOUTS : from === to ? SCALINGS : undefined;
-  const text = own?.[state] ?? ROLLOUTS[state];
+  const own = from === undefined ? FIRST_ROLLOUT_TEXTS : from === to ? SCALING_TEXTS : undefined;
+  const text = own?.[state] ?? ROLLOUT_TEXTS[state];
   return `${text}${reason === undefined || reason === '' ? '' : `: ${reason}`}`;
 }
 
@@ -119,5 +119,5 @@ function progressText({ rollout, state, wait }: AppReport): string {
     return [...change, `${what} ${starts} again in ${formatAge(wait.delayLeftMs / 1000)}.`].join(' ');
   }
   const waits = `${what} ${wait.count === 1 ? 'waits' : 'wait'} for an agent.`;
-  return [...change, waits, rejectText(wait) ?? []].flat().join(' ');
+  return [...change, waits, offerRejectionText(wait) ?? []].flat().join(' ');
 }

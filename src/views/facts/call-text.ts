@@ -18,7 +18,7 @@ function namedText({ kind, total, first = [] }: api.Response_Named, writeId: (id
 }
 
 /** Returns one text for each reason why a call was rejected. For a partial rejection, each names the affected items. */
-export function callReasons(call: api.Response_SchedulerCall): readonly string[] {
+export function callRejectionReasons(call: api.Response_SchedulerCall): readonly string[] {
   const { reason, http_status, refused = [], refused_total = 0 } = call;
   if (refused.length === 0) {
     if (reason === undefined) return [];

@@ -3,9 +3,9 @@ import { formatCount, formatCounted } from '../../base/text/format.js';
 import type { AppChange, AppRow, JobChange, RolloutStep } from './service-rows.js';
 
 /** Maximum instance count that a user can enter when scaling an app. */
-export const MOST_INSTANCES = 100_000;
+export const MAX_APP_INSTANCES = 100_000;
 
-export interface ChangeWords {
+export interface ChangePrompt {
   /** Label of the button or menu item. */
   readonly name: string;
   /** Title of the confirmation prompt, without the cluster name: `Restart /shop/web`. */
@@ -25,10 +25,10 @@ const STEPS: Readonly<Record<RolloutStep, { readonly name: string; readonly abou
   abort: { name: 'Abort', about: 'It goes back to the version before.', done: 'goes back' },
 };
 
-export function appChangeWords(
+export function appChangePrompt(
   { hasData, key, wanted }: Pick<AppRow, 'hasData' | 'key' | 'wanted'>,
   change: AppChange,
-): ChangeWords {
+): ChangePrompt {
   const instances = formatCounted(wanted, 'instance');
   switch (change.action) {
     case 'scale': {
@@ -81,7 +81,7 @@ export function appChangeOutcome(app: string, change: AppChange): string {
   }
 }
 
-export function jobChangeWords(job: string, change: JobChange): ChangeWords & { readonly outcome: string } {
+export function jobChangePrompt(job: string, change: JobChange): ChangePrompt & { readonly outcome: string } {
   switch (change.action) {
     case 'run':
       return { name: 'Run now', what: `Run ${job}`, about: 'Once, beside its schedule.', outcome: `${job} runs` };

@@ -6,7 +6,7 @@ import type { Column } from './field.js';
 
 export const COLUMN_GAP = 2;
 /** Width reserved for the flexible column before any optional (`isWide`) column is shown. */
-const COMFORTABLE = 28;
+const PREFERRED_FLEXIBLE_WIDTH = 28;
 
 export interface FittedColumn<R> {
   readonly column: Column<R>;
@@ -25,17 +25,17 @@ export interface FitOptions {
 /** Returns the columns that fit, with their widths, in display order. Keeps at least one column. */
 export function fitColumns<R>(columns: readonly Column<R>[], options: FitOptions): readonly FittedColumn<R>[] {
   const natural = (column: Column<R>): number => naturalWidth(column, options);
-  const least = (column: Column<R>): number =>
-    isElastic(column) ? Math.min(natural(column), Math.max(column.width, column.heading.length)) : natural(column);
-  const comfortable = (column: Column<R>): number =>
-    column.isFlexible === true ? Math.min(natural(column), COMFORTABLE) : natural(column);
+  const minimum = (column: Column<R>): number =>
+    canShrink(column) ? Math.min(natural(column), Math.max(column.width, column.heading.length)) : natural(column);
+  const preferred = (column: Column<R>): number =>
+    column.isFlexible === true ? Math.min(natural(column), PREFERRED_FLEXIBLE_WIDTH) : natural(column);
   const kept = columns.filter((column) => options.withWide || column.isWide !== true);
   while (kept.length > 1) {
     const last = leastImportant(kept);
-    if (total(kept, last.isWide === true ? comfortable : least) <= options.available) break;
+    if (total(kept, last.isWide === true ? preferred : minimum) <= options.available) break;
     kept.splice(kept.indexOf(last), 1);
   }
-  return grow(kept, { from: least, to: natural, available: options.available });
+  return grow(kept, { from: minimum, to: natural, available: options.available });
 }
 
 /** Gives each column its `from` width, then grows columns up to `to`: the flexible one first, the rest by priority. */
@@ -51,8 +51,8 @@ function grow<R>(
     columns.map((column) => [column, Math.max(1, Math.min(options.from(column), options.available))]),
   );
   let spare = options.available - total(columns, (column) => widths.get(column) ?? 0);
-  const inTurn = [...columns].sort((a, b) => rankOf(a) - rankOf(b));
-  for (const column of inTurn) {
+  const byPriority = [...columns].sort((a, b) => rankOf(a) - rankOf(b));
+  for (const column of byPriority) {
     const width = widths.get(column) ?? 0;
     const more = Math.max(0, Math.min(spare, options.to(column) - width));
     widths.set(column, width + more);
@@ -66,7 +66,7 @@ function rankOf<R>(column: Column<R>): number {
 }
 
 /** Whether a column may shrink to fit others. User-supplied names may; row identifiers, states and numbers may not. */
-function isElastic<R>(column: Column<R>): boolean {
+function canShrink<R>(column: Column<R>): boolean {
   return column.isFlexible === true || (column.maxWidth !== undefined && column.priority > 1);
 }
 

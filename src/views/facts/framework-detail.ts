@@ -3,15 +3,15 @@ import type { Framework, Response_Match } from '../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { capabilityNames } from './agent-detail.js';
 import { FRAMEWORK_JSON } from './framework.js';
-import { judgeFramework } from './health.js';
-import { type JsonField, json, jsonList, recordOf } from './json.js';
+import { assessFrameworkHealth } from './health.js';
+import { type JsonField, json, jsonList, toJsonRecord } from './json.js';
 import type { FrameworkRow } from './rows.js';
 
 export type FrameworkMatch = Response_Match & { readonly framework: Framework };
 
 export function frameworkRow(framework: Framework, oldestOfferAt: number | undefined): FrameworkRow {
   const usage = framework.usage ?? { framework_id: framework.framework_id };
-  return { key: framework.framework_id.value, framework, usage, oldestOfferAt, ...judgeFramework(framework) };
+  return { key: framework.framework_id.value, framework, usage, oldestOfferAt, ...assessFrameworkHealth(framework) };
 }
 
 export const LABEL_JSON: readonly JsonField<mesos.Label>[] = [
@@ -28,5 +28,5 @@ export const FRAMEWORK_DETAIL_JSON: readonly JsonField<FrameworkMatch>[] = [
 
 export function frameworkDetailRecord(match: FrameworkMatch, oldestOfferAt: number | undefined): object {
   const row = frameworkRow(match.framework, oldestOfferAt);
-  return { ...recordOf(FRAMEWORK_JSON, row), ...recordOf(FRAMEWORK_DETAIL_JSON, match) };
+  return { ...toJsonRecord(FRAMEWORK_JSON, row), ...toJsonRecord(FRAMEWORK_DETAIL_JSON, match) };
 }

@@ -4,9 +4,9 @@
  */
 import { formatAge, formatPercent } from '../../base/text/format.js';
 import * as api from '../../wire/gen/mesoctl-api.js';
-import { column, type Field, field, foreign, problemField, severityField, whyField } from './field.js';
-import { type JsonField, json, jsonWord } from './json.js';
-import { JUDGEMENT_JSON } from './judgement-json.js';
+import { column, type Field, field, sanitizeCell, problemField, severityField, whyField } from './field.js';
+import { type JsonField, json, jsonEnum } from './json.js';
+import { SEVERITY_JSON } from './judgement-json.js';
 import type { FrameworkRow } from './rows.js';
 
 const STATES = [...api.Framework_State.numberOf.keys()];
@@ -18,7 +18,7 @@ export const FRAMEWORK_FIELDS: readonly Field<FrameworkRow>[] = [
     priority: 1,
     width: 4,
     maxWidth: 24,
-    text: ({ key }, { shortId }) => foreign(shortId(key)),
+    text: ({ key }, { shortId }) => sanitizeCell(shortId(key)),
   }),
   column('name', 'text', ({ framework }) => framework.name, { priority: 2, isFlexible: true, width: 8 }),
   column('roles', 'text', ({ framework }) => framework.roles?.join(','), {
@@ -43,7 +43,7 @@ export const FRAMEWORK_FIELDS: readonly Field<FrameworkRow>[] = [
     priority: 9,
     isWide: true,
     width: 8,
-    text: ({ usage }) => partOfSent(usage, usage.offers_declined),
+    text: ({ usage }) => percentOfOffersSent(usage, usage.offers_declined),
   }),
   column('failover', 'left', ({ framework }) => framework.failover_deadline, {
     aliases: ['deadline'],
@@ -77,7 +77,7 @@ export const FRAMEWORK_FIELDS: readonly Field<FrameworkRow>[] = [
 export const FRAMEWORK_JSON: readonly JsonField<FrameworkRow>[] = [
   json('id', 'text', ({ key }) => key),
   json('name', 'text?', ({ framework }) => framework.name),
-  jsonWord('state', STATES, ({ framework }) => framework.state),
+  jsonEnum('state', STATES, ({ framework }) => framework.state),
   json('since', 'time', ({ framework }) => framework.since),
   json('user', 'text?', ({ framework }) => framework.user),
   json('roles', 'texts', ({ framework }) => framework.roles),
@@ -120,10 +120,10 @@ export const FRAMEWORK_JSON: readonly JsonField<FrameworkRow>[] = [
   json('offers_accepted', 'count', ({ usage }) => usage.offers_accepted),
   json('offers_declined', 'count', ({ usage }) => usage.offers_declined),
   json('tasks_failed', 'count', ({ usage }) => usage.tasks_failed),
-  ...JUDGEMENT_JSON,
+  ...SEVERITY_JSON,
 ];
 
 /** Formats `count` as a percentage of the offers sent to the framework, or `-` if none were sent. */
-export function partOfSent({ offers_sent = 0 }: api.FrameworkUsage, count: number | bigint = 0): string {
+export function percentOfOffersSent({ offers_sent = 0 }: api.FrameworkUsage, count: number | bigint = 0): string {
   return Number(offers_sent) === 0 ? '-' : formatPercent(Number(count), Number(offers_sent));
 }

@@ -3,6 +3,6 @@ import type { Severity } from './rows.js';
 
 const GLYPHS: { readonly [S in Severity]: string } = { bad: '!', unknown: '?', waiting: '~', normal: ' ' };
 
-export function glyphOf(severity: Severity): string {
+export function severityGlyph(severity: Severity): string {
   return GLYPHS[severity];
 }

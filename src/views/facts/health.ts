@@ -9,12 +9,12 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import { isDroppedAtLaunch } from '../../wire/task-state.js';
 import type { Severity } from './rows.js';
 
-export interface Judgement {
+export interface HealthAssessment {
   readonly severity: Severity;
   readonly note: string;
 }
 
-export interface TimedJudgement extends Judgement {
+export interface TimedHealthAssessment extends HealthAssessment {
   /** When to re-evaluate, in Unix seconds. Undefined if the result changes only when the entity does. */
   readonly dueAt: number | undefined;
 }
@@ -22,7 +22,7 @@ export interface TimedJudgement extends Judgement {
 /** How long a task may take to start, a role stay below its guarantee, or an offer be held, before it is a problem. */
 export const WAITING_LIMIT_SECONDS = 60;
 /** Minimum age at which an offer is flagged as held too long, even if half of its lifetime has already passed. */
-const HELD_AT_LEAST_SECONDS = 30;
+const MIN_OFFER_HOLD_SECONDS = 30;
 /** Fraction of its quota limit at which a role is flagged as near the limit. */
 const NEAR_LIMIT = 0.85;
 
@@ -30,13 +30,13 @@ export const SEVERITIES: readonly Severity[] = ['bad', 'unknown', 'waiting', 'no
 const RANK: Readonly<Record<Severity, number>> = { bad: 0, unknown: 1, waiting: 2, normal: 3 };
 
 /** Returns the sort rank of a severity, where 0 is the most severe. */
-export function rankOf(severity: Severity): number {
+export function severityRank(severity: Severity): number {
   return RANK[severity];
 }
 
-const NORMAL: TimedJudgement = { severity: 'normal', note: '', dueAt: undefined };
+const NORMAL: TimedHealthAssessment = { severity: 'normal', note: '', dueAt: undefined };
 
-const AGENT_JUDGEMENTS: Readonly<Record<api.Agent_State, Judgement>> = {
+const AGENT_HEALTH: Readonly<Record<api.Agent_State, HealthAssessment>> = {
   UNKNOWN: { severity: 'unknown', note: 'unknown state' },
   ACTIVE: NORMAL,
   DISCONNECTED: { severity: 'unknown', note: 'link lost' },
@@ -47,9 +47,9 @@ const AGENT_JUDGEMENTS: Readonly<Record<api.Agent_State, Judgement>> = {
   DEACTIVATED: { severity: 'waiting', note: 'deactivated' },
 };
 
-export function judgeAgent({ full, state }: api.Agent): Judgement {
+export function assessAgentHealth({ full, state }: api.Agent): HealthAssessment {
   if (full !== undefined) return { severity: 'bad', note: 'no room' };
-  return AGENT_JUDGEMENTS[state];
+  return AGENT_HEALTH[state];
 }
 
 /** Returns the agent's display state. FULL is not a wire state, because older clients would not recognize it. */
@@ -57,7 +57,7 @@ export function agentStateName({ full, state }: api.Agent): string {
   return full === undefined ? state : 'FULL';
 }
 
-const FRAMEWORK_JUDGEMENTS: Readonly<Record<api.Framework_State, Judgement>> = {
+const FRAMEWORK_HEALTH: Readonly<Record<api.Framework_State, HealthAssessment>> = {
   UNKNOWN: { severity: 'unknown', note: 'unknown state' },
   ACTIVE: NORMAL,
   DISCONNECTED: { severity: 'bad', note: 'disconnected' },
@@ -66,16 +66,16 @@ const FRAMEWORK_JUDGEMENTS: Readonly<Record<api.Framework_State, Judgement>> = {
   COMPLETED: NORMAL,
 };
 
-export function judgeFramework({ state, back_pressured, deactivated, detached }: api.Framework): Judgement {
+export function assessFrameworkHealth({ state, back_pressured, deactivated, detached }: api.Framework): HealthAssessment {
   // `task launch --detach` deliberately leaves its framework disconnected, including after a master failover.
   if ((state === 'DISCONNECTED' || state === 'RECOVERED') && detached === true) return NORMAL;
   if (deactivated === true) return { severity: 'bad', note: 'driver aborted' };
   if (state === 'ACTIVE' && back_pressured === true) return { severity: 'waiting', note: 'reads slowly' };
-  return FRAMEWORK_JUDGEMENTS[state];
+  return FRAMEWORK_HEALTH[state];
 }
 
 /** Terminal task states that indicate a failure. */
-const BAD_ENDS: ReadonlySet<mesos.TaskState> = new Set<mesos.TaskState>([
+const FAILURE_STATES: ReadonlySet<mesos.TaskState> = new Set<mesos.TaskState>([
   'TASK_FAILED',
   'TASK_ERROR',
   'TASK_LOST',
@@ -91,20 +91,20 @@ const GONE: ReadonlySet<mesos.TaskState> = new Set<mesos.TaskState>([
 /**
  * Whether a task terminated in failure. A killed task has `healthy: false` only if its health check caused the kill.
  */
-export function isBadEnd({ healthy, state }: Pick<api.Task, 'healthy' | 'state'>): boolean {
-  return BAD_ENDS.has(state) || (state === 'TASK_KILLED' && healthy === false);
+export function isTaskFailure({ healthy, state }: Pick<api.Task, 'healthy' | 'state'>): boolean {
+  return FAILURE_STATES.has(state) || (state === 'TASK_KILLED' && healthy === false);
 }
 
 export function isStarting(state: mesos.TaskState): boolean {
   return state === 'TASK_STAGING' || state === 'TASK_STARTING';
 }
 
-export function judgeTask(task: api.Task, now: number): TimedJudgement {
+export function assessTaskHealth(task: api.Task, now: number): TimedHealthAssessment {
   const { state } = task;
-  if (isBadEnd(task)) return { severity: 'bad', note: causeOf(task), dueAt: undefined };
-  if (GONE.has(state)) return { severity: 'unknown', note: causeOf(task), dueAt: undefined };
+  if (isTaskFailure(task)) return { severity: 'bad', note: taskCauseLabel(task), dueAt: undefined };
+  if (GONE.has(state)) return { severity: 'unknown', note: taskCauseLabel(task), dueAt: undefined };
   if (state === 'TASK_KILLING') return { severity: 'waiting', note: 'killing', dueAt: undefined };
-  if (isStarting(state)) return judgeStarting(task, now);
+  if (isStarting(state)) return assessStartingTask(task, now);
   if (state === 'TASK_RUNNING' && task.healthy === false)
     return { severity: 'bad', note: 'unhealthy', dueAt: undefined };
   return NORMAL;
@@ -113,7 +113,7 @@ export function judgeTask(task: api.Task, now: number): TimedJudgement {
 /**
  * Flags a task that is slow to start. Measures from the launch, if known, so that STARTING does not reset the timer.
  */
-function judgeStarting(task: api.Task, now: number): TimedJudgement {
+function assessStartingTask(task: api.Task, now: number): TimedHealthAssessment {
   const begun = task.launched_at ?? task.since;
   if (begun === undefined) return NORMAL;
   const dueAt = begun + WAITING_LIMIT_SECONDS;
@@ -164,9 +164,9 @@ const CAUSE_OF_STATE: Readonly<Partial<Record<mesos.TaskState, string>>> = {
 };
 
 /** Returns a short label for why a task terminated or is unreachable: `OOM`, `exit 137`, `killed`, `files`, `agent`. */
-export function causeOf(task: api.Task): string {
+export function taskCauseLabel(task: api.Task): string {
   const { reason, state } = task;
-  if (state === 'TASK_KILLED' && isBadEnd(task)) return 'unhealthy';
+  if (state === 'TASK_KILLED' && isTaskFailure(task)) return 'unhealthy';
   if (reason === 'REASON_CONTAINER_LAUNCH_FAILED' || isDroppedAtLaunch(task)) return launchCause(task.message);
   const cause = reason === undefined ? undefined : CAUSES[reason];
   return cause ?? processCause(task) ?? executorCause(reason) ?? CAUSE_OF_STATE[task.state] ?? '';
@@ -194,13 +194,13 @@ function mentionsImage(message: string | undefined): boolean {
 }
 
 /** Returns the Unix time, in seconds, from which an offer is considered held for too long. */
-export function offerHeldLongAt({ made_at, expires_at }: api.Offer): number {
+export function offerOverdueAt({ made_at, expires_at }: api.Offer): number {
   const half = expires_at === undefined ? Number.POSITIVE_INFINITY : (expires_at - made_at) / 2;
-  return made_at + Math.max(HELD_AT_LEAST_SECONDS, Math.min(WAITING_LIMIT_SECONDS, half));
+  return made_at + Math.max(MIN_OFFER_HOLD_SECONDS, Math.min(WAITING_LIMIT_SECONDS, half));
 }
 
-export function judgeOffer(offer: api.Offer, now: number): TimedJudgement {
-  const dueAt = offerHeldLongAt(offer);
+export function assessOfferHealth(offer: api.Offer, now: number): TimedHealthAssessment {
+  const dueAt = offerOverdueAt(offer);
   return now < dueAt ? { ...NORMAL, dueAt } : { severity: 'bad', note: 'held', dueAt: undefined };
 }
 
@@ -216,7 +216,7 @@ export function isBelowGuarantee(role: api.Role): boolean {
 /**
  * Evaluates a role against its quota. `belowSince` is when `isBelowGuarantee` became true; undefined while it is false.
  */
-export function judgeRole(role: api.Role, belowSince: number | undefined, now: number): TimedJudgement {
+export function assessRoleHealth(role: api.Role, belowSince: number | undefined, now: number): TimedHealthAssessment {
   if (isOverLimit(role)) return { severity: 'bad', note: 'over limit', dueAt: undefined };
   if (belowSince !== undefined) {
     const dueAt = belowSince + WAITING_LIMIT_SECONDS;
@@ -236,13 +236,13 @@ export function isOverLimit({ allocated, limit }: api.Role): boolean {
 
 function isNearLimit({ allocated, limit }: api.Role): boolean {
   return AMOUNT_NAMES.some((name) => {
-    const most = limit?.[name] ?? 0;
-    return most > 0 && (allocated?.[name] ?? 0) >= NEAR_LIMIT * most;
+    const max = limit?.[name] ?? 0;
+    return max > 0 && (allocated?.[name] ?? 0) >= NEAR_LIMIT * max;
   });
 }
 
 /** Formats a state with its age and cause: `DRAINING for 12m: maintenance`. Omits a cause that repeats the state. */
-export function standingText(state: string, since: number | undefined, now: number, cause: string): string {
+export function formatStateWithCause(state: string, since: number | undefined, now: number, cause: string): string {
   const text = since === undefined ? state : `${state} for ${formatAgeOf(since, now)}`;
   return cause === '' || state.toLowerCase().includes(cause.toLowerCase()) ? text : `${text}: ${cause}`;
 }

@@ -11,10 +11,10 @@ const LIVE: ReadonlySet<Run['state']> = new Set(['waiting', 'starting', 'running
 export function severityOfRun(run: Run | undefined): Severity {
   if (run === undefined) return 'normal';
   if (BAD.has(run.state)) return 'bad';
-  return isLive(run) ? 'waiting' : 'normal';
+  return isRunActive(run) ? 'waiting' : 'normal';
 }
 
-export function isLive({ state }: Run): boolean {
+export function isRunActive({ state }: Run): boolean {
   return LIVE.has(state);
 }
 
@@ -28,7 +28,7 @@ export function isSuspended({ spec: { schedules } }: JobReport): boolean {
  */
 export function runToRetry({ runs }: JobReport): Run | undefined {
   const last = runs.find(({ state }) => state !== 'skipped');
-  return last === undefined || isLive(last) || last.state === 'succeeded' ? undefined : last;
+  return last === undefined || isRunActive(last) || last.state === 'succeeded' ? undefined : last;
 }
 
 /** Sorts jobs whose last run failed first, then by name. */

@@ -3,13 +3,13 @@
  * times are RFC 3339, and amounts have their unit in the name. Unknown values are null, so every field is always
  * present. docs/schemas is generated from the same definitions. Pure.
  */
-import { thousandths } from '../../base/text/format.js';
+import { roundToThousandths } from '../../base/text/format.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import type { Int64 } from '../../wire/int64.js';
 import type { Amounts } from './amounts.js';
 
 /** The input type of each JSON field kind. Kinds with a `?` suffix write null for a missing value. */
-interface Sources {
+interface JsonInputTypes {
   readonly text: string;
   readonly 'text?': string | undefined;
   readonly 'task-state': string;
@@ -30,7 +30,7 @@ interface Sources {
   readonly map: Readonly<Record<string, string>>;
 }
 
-export type JsonKind = keyof Sources;
+export type JsonKind = keyof JsonInputTypes;
 
 export interface JsonField<R> {
   readonly name: string;
@@ -45,7 +45,7 @@ const same = (value: unknown) => value;
 const orNull = (value: unknown) => value ?? null;
 const orEmpty = (value: unknown) => value ?? [];
 
-const WRITERS: { readonly [Kind in JsonKind]: (value: Sources[Kind]) => unknown } = {
+const WRITERS: { readonly [Kind in JsonKind]: (value: JsonInputTypes[Kind]) => unknown } = {
   text: same,
   'text?': orNull,
   'task-state': same,
@@ -66,13 +66,13 @@ const WRITERS: { readonly [Kind in JsonKind]: (value: Sources[Kind]) => unknown 
 export function json<R, Kind extends JsonKind>(
   name: string,
   kind: Kind,
-  value: (row: R) => Sources[Kind],
+  value: (row: R) => JsonInputTypes[Kind],
   about?: string,
 ): JsonField<R> {
   return { name, kind, about, write: (row) => WRITERS[kind](value(row)) };
 }
 
-export function jsonWord<R>(name: string, words: readonly string[], value: (row: R) => string): JsonField<R> {
+export function jsonEnum<R>(name: string, words: readonly string[], value: (row: R) => string): JsonField<R> {
   return { name, kind: words, about: undefined, write: value };
 }
 
@@ -82,20 +82,20 @@ export function jsonList<R, Item>(
   value: (row: R) => readonly Item[],
   about?: string,
 ): JsonField<R> {
-  return { name, kind: { listOf: fields }, about, write: (row) => value(row).map((item) => recordOf(fields, item)) };
+  return { name, kind: { listOf: fields }, about, write: (row) => value(row).map((item) => toJsonRecord(fields, item)) };
 }
 
-export function recordOf<R>(fields: readonly JsonField<R>[], row: R): Readonly<Record<string, unknown>> {
+export function toJsonRecord<R>(fields: readonly JsonField<R>[], row: R): Readonly<Record<string, unknown>> {
   return Object.fromEntries(fields.map(({ name, write }) => [name, write(row)]));
 }
 
 /** Converts resource amounts to JSON with the wire's field names, rounded to thousandths. Missing amounts become 0. */
 export function amountsRecord({ cpus = 0, gpus = 0, mem_mb = 0, disk_mb = 0 }: api.Amounts = {}): Amounts {
   return {
-    cpus: thousandths(cpus),
-    gpus: thousandths(gpus),
-    mem_mb: thousandths(mem_mb),
-    disk_mb: thousandths(disk_mb),
+    cpus: roundToThousandths(cpus),
+    gpus: roundToThousandths(gpus),
+    mem_mb: roundToThousandths(mem_mb),
+    disk_mb: roundToThousandths(disk_mb),
   };
 }
 

@@ -32,11 +32,11 @@ export function launchCommand(task: mesos.Task, command: mesos.CommandInfo, role
     ...healthFlags(task.health_check),
     ...flag('grace', grace === undefined ? undefined : formatDuration(Number(grace) / NS_PER_MS)),
   ];
-  const program = programOf(command, isOfEngine(task.container));
+  const program = programOf(command, usesDockerEngine(task.container));
   return {
     text: shellCommand([...words, ...(program.length === 0 ? [] : ['--', ...program])]),
     program: command.shell === false ? shellCommand(program) : (command.value ?? ''),
-    lacks: lacksOf(task, command),
+    lacks: omittedSettings(task, command),
   };
 }
 
@@ -57,7 +57,7 @@ function resourceFlags({ resources = [] }: mesos.Task): readonly string[] {
   ];
 }
 
-function isOfEngine(container: mesos.ContainerInfo | undefined): boolean {
+function usesDockerEngine(container: mesos.ContainerInfo | undefined): boolean {
   return container?.type === 'DOCKER' && !isSystemContainer(container);
 }
 
@@ -72,7 +72,7 @@ const IMAGE_FLAGS: ReadonlySet<string> = new Set([
 ]);
 
 function processFlags(task: mesos.Task, { arguments: args = [], value }: mesos.CommandInfo): readonly string[] {
-  if (isOfEngine(task.container)) return [];
+  if (usesDockerEngine(task.container)) return [];
   const semantics = dockerSemanticsOf(task);
   if (semantics === undefined)
     return [...flag('user', task.user), ...flag('image-semantics', task.container?.mesos?.image && 'mesos')];
@@ -160,16 +160,16 @@ function healthFlags(check: mesos.HealthCheck | undefined): readonly string[] {
  * Returns the arguments that `task launch` parses back into `command`. It treats several arguments as an argv, and a
  * single argument containing whitespace as a shell line.
  */
-function programOf(command: mesos.CommandInfo, isEngine: boolean): readonly string[] {
+function programOf(command: mesos.CommandInfo, isDockerEngine: boolean): readonly string[] {
   const { arguments: args = [], shell = true, value } = command;
   if (value === undefined) return args;
   if (shell) return /\s/.test(value) ? [value] : ['sh', '-c', value];
   // Except for Docker Engine containers, `arguments` starts with the program name (argv[0]).
-  const words = [value, ...(isEngine ? args : args.slice(1))];
+  const words = [value, ...(isDockerEngine ? args : args.slice(1))];
   return words.length === 1 && /\s/.test(value) ? ['env', value] : words;
 }
 
-function lacksOf(
+function omittedSettings(
   { container, labels, limits, resources = [] }: mesos.Task,
   command: mesos.CommandInfo,
 ): readonly string[] {

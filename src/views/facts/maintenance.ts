@@ -10,7 +10,7 @@ import { int64ToNumber } from '../../wire/int64.js';
 import { machineKey } from '../../wire/machine-key.js';
 import { sanitize } from '../text/width.js';
 
-export interface Machine {
+export interface MaintenanceMachine {
   readonly id: mesos.MachineID;
   /** The maintenance mode. UP means that the machine is not in the schedule. */
   readonly mode: 'UP' | 'DRAINING' | 'DOWN';
@@ -19,33 +19,33 @@ export interface Machine {
   readonly answers: readonly allocator.InverseOfferStatus[];
 }
 
-export interface Window {
+export interface MaintenanceWindowInfo {
   /** Start of the window, in Unix seconds. */
   readonly start: number;
   /** Duration of the window. Undefined if it is open-ended. */
   readonly seconds: number | undefined;
-  readonly machines: readonly Machine[];
+  readonly machines: readonly MaintenanceMachine[];
 }
 
 /** Joins the schedule with machine status and agents. Returns the windows sorted by start time. */
-export function windowsOf(
+export function buildMaintenanceWindows(
   { windows = [] }: maintenance.Schedule,
   status: maintenance.ClusterStatus,
   agents: readonly api.Agent[],
-): readonly Window[] {
+): readonly MaintenanceWindowInfo[] {
   const down = new Set((status.down_machines ?? []).map(machineKey));
   const answers = new Map((status.draining_machines ?? []).map(({ id, statuses = [] }) => [machineKey(id), statuses]));
   return windows
     .map(({ machine_ids = [], unavailability: { start, duration } }) => ({
       start: int64ToNumber(start.nanoseconds) / 1e9,
       seconds: duration === undefined ? undefined : int64ToNumber(duration.nanoseconds) / 1e9,
-      machines: machine_ids.map((id): Machine => {
+      machines: machine_ids.map((id): MaintenanceMachine => {
         const key = machineKey(id);
         const mode = down.has(key) ? 'DOWN' : 'DRAINING';
         return {
           id,
           mode,
-          agents: agents.filter((agent) => isOn(agent, id)),
+          agents: agents.filter((agent) => isAgentOnMachine(agent, id)),
           answers: answers.get(key) ?? [],
         };
       }),
@@ -68,16 +68,16 @@ export function machineIdOf({ hostname, ip }: api.Agent): mesos.MachineID {
 }
 
 /** Whether the agent runs on the machine. A hostname or IP that the machine ID omits matches any value. */
-export function isOn(agent: api.Agent, { hostname = '', ip = '' }: mesos.MachineID): boolean {
+export function isAgentOnMachine(agent: api.Agent, { hostname = '', ip = '' }: mesos.MachineID): boolean {
   const sameHost = hostname === '' || agent.hostname?.toLowerCase() === hostname.toLowerCase();
   return sameHost && (ip === '' || agent.ip === ip);
 }
 
 /** Returns the number of active tasks on a machine. */
-export function tasksOn({ agents }: Machine): number {
+export function countMachineTasks({ agents }: MaintenanceMachine): number {
   return agents.reduce((sum, { usage }) => sum + (usage?.tasks ?? 0), 0);
 }
 
-export function agentNames({ agents }: Machine): string {
+export function agentNames({ agents }: MaintenanceMachine): string {
   return agents.map(({ agent_id }) => shortId(agent_id.value)).join(',');
 }

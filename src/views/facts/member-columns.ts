@@ -40,7 +40,7 @@ export const MEMBER_COLUMNS: readonly Column<MemberRow>[] = [
     priority: 2,
     isState: true,
     width: 9,
-    text: stateText,
+    text: memberStateText,
   },
   {
     key: 'lag',
@@ -82,7 +82,7 @@ export function shortMemberId(id: string): string {
 }
 
 /** Formats a member's connection state for display, such as `connected` or `not connected`. */
-export function stateText({ state, member }: MemberRow): string {
+export function memberStateText({ state, member }: MemberRow): string {
   switch (state) {
     case 'silent':
       return `silent ${formatAge(member.silent_seconds)}`;

@@ -20,7 +20,7 @@ export interface MemberRow {
 }
 
 /** How many members a cluster can lose without losing quorum. */
-export interface Tolerance {
+export interface FailureTolerance {
   readonly voters: number;
   /** Number of voters that are currently unreachable. */
   readonly away: number;
@@ -29,7 +29,7 @@ export interface Tolerance {
 }
 
 /** Seconds without a message (several heartbeats) after which a member is shown as `silent`. */
-const SILENT_FROM = 1;
+const SILENT_AFTER_SECONDS = 1;
 
 /** Returns one row per member, in the order of the response (by name). */
 export function memberRows({ members, isLeader }: Pick<SeenMembers, 'members' | 'isLeader'>): readonly MemberRow[] {
@@ -42,7 +42,7 @@ export function memberRows({ members, isLeader }: Pick<SeenMembers, 'members' | 
 function stateOf({ self, connected, silent_seconds }: api.Response_Member, isLeader: boolean): MemberState {
   if (self) return 'connected';
   if (!isLeader) return connected ? 'connected' : 'unknown';
-  if ((silent_seconds ?? 0) >= SILENT_FROM) return 'silent';
+  if ((silent_seconds ?? 0) >= SILENT_AFTER_SECONDS) return 'silent';
   return connected ? 'connected' : 'disconnected';
 }
 
@@ -61,7 +61,7 @@ export function votersOf(rows: readonly MemberRow[]): readonly MemberRow[] {
   return rows.filter(({ member }) => member.role === 'VOTER' || member.role === 'LEAVING');
 }
 
-export function toleranceOf(voters: readonly Pick<MemberRow, 'state'>[]): Tolerance {
+export function failureToleranceOf(voters: readonly Pick<MemberRow, 'state'>[]): FailureTolerance {
   const present = voters.filter(({ state }) => state === 'connected').length;
   return {
     voters: voters.length,
@@ -75,7 +75,7 @@ export function majorityOf(voters: number): number {
 }
 
 /** Formats the failure tolerance, such as `3 voters survive the loss of 1`. */
-export function toleranceText({ voters, away, survives }: Tolerance): string {
+export function failureToleranceText({ voters, away, survives }: FailureTolerance): string {
   const part = away === 0 ? '' : ` (${away} away)`;
   const who = voters === 1 ? `1 voter${part} survives` : `${voters} voters${part} survive`;
   return survives === 0 ? `${who} no loss` : `${who} the loss of ${survives}`;

@@ -1,9 +1,9 @@
 /** Table and JSON fields of offers: framework, agent, resources, age and expiry. */
 import { formatAge, formatCpus } from '../../base/text/format.js';
-import { amountsInWords, sizeOrNone } from './amounts.js';
-import { column, type Field, field, foreign, hiddenField, problemField, severityField, whyField } from './field.js';
+import { formatAmountList, formatSizeOrDash } from './amounts.js';
+import { column, type Field, field, sanitizeCell, hiddenField, problemField, severityField, whyField } from './field.js';
 import { type JsonField, json } from './json.js';
-import { JUDGEMENT_JSON } from './judgement-json.js';
+import { SEVERITY_JSON } from './judgement-json.js';
 import type { OfferRow } from './rows.js';
 
 export const OFFER_FIELDS: readonly Field<OfferRow>[] = [
@@ -13,7 +13,7 @@ export const OFFER_FIELDS: readonly Field<OfferRow>[] = [
     priority: 1,
     width: 6,
     maxWidth: 24,
-    text: ({ key }, { shortId }) => foreign(shortId(key)),
+    text: ({ key }, { shortId }) => sanitizeCell(shortId(key)),
   }),
   column('framework', 'text', ({ frameworkName }) => frameworkName, { priority: 2, isFlexible: true, width: 9 }),
   column('agent', 'text', ({ offer, hostname }) => hostname || offer.agent_id.value, {
@@ -21,7 +21,7 @@ export const OFFER_FIELDS: readonly Field<OfferRow>[] = [
     priority: 5,
     width: 8,
     maxWidth: 24,
-    text: ({ offer, hostname }, { shortId }) => foreign(hostname || shortId(offer.agent_id.value)),
+    text: ({ offer, hostname }, { shortId }) => sanitizeCell(hostname || shortId(offer.agent_id.value)),
   }),
   column('role', 'text', ({ offer }) => offer.role, { priority: 7, width: 9, maxWidth: 20 }),
   column('cpu', 'number', ({ offer }) => offer.resources?.cpus ?? 0, {
@@ -34,12 +34,12 @@ export const OFFER_FIELDS: readonly Field<OfferRow>[] = [
     aliases: ['memory'],
     priority: 6,
     width: 5,
-    text: ({ offer }) => sizeOrNone(offer.resources?.mem_mb),
+    text: ({ offer }) => formatSizeOrDash(offer.resources?.mem_mb),
   }),
   column('disk', 'size', ({ offer }) => offer.resources?.disk_mb ?? 0, {
     priority: 9,
     width: 5,
-    text: ({ offer }) => sizeOrNone(offer.resources?.disk_mb),
+    text: ({ offer }) => formatSizeOrDash(offer.resources?.disk_mb),
   }),
   field('gpu', 'number', ({ offer }) => offer.resources?.gpus ?? 0, { aliases: ['gpus'] }),
   column('age', 'age', ({ offer }) => offer.made_at, { aliases: ['since'], priority: 3, width: 4 }),
@@ -56,7 +56,7 @@ export const OFFER_FIELDS: readonly Field<OfferRow>[] = [
     priority: 11,
     isWide: true,
     width: 10,
-    text: ({ offer }) => amountsInWords(offer.reserved),
+    text: ({ offer }) => formatAmountList(offer.reserved),
   }),
   column('revocable', 'number', ({ offer }) => offer.revocable?.cpus ?? 0, {
     heading: 'REVOC',
@@ -64,7 +64,7 @@ export const OFFER_FIELDS: readonly Field<OfferRow>[] = [
     priority: 12,
     isWide: true,
     width: 5,
-    text: ({ offer }) => amountsInWords(offer.revocable),
+    text: ({ offer }) => formatAmountList(offer.revocable),
   }),
   column('unavailable', 'left', ({ offer }) => offer.unavailable_at, {
     heading: 'UNAVAIL FROM',
@@ -97,5 +97,5 @@ export const OFFER_JSON: readonly JsonField<OfferRow>[] = [
   json('made_at', 'time', ({ offer }) => offer.made_at),
   json('expires_at', 'time', ({ offer }) => offer.expires_at, 'When the master takes it back; null: never.'),
   json('unavailable_at', 'time', ({ offer }) => offer.unavailable_at, 'When maintenance of the agent begins.'),
-  ...JUDGEMENT_JSON,
+  ...SEVERITY_JSON,
 ];

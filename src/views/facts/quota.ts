@@ -1,22 +1,22 @@
 /** Converts between wire quota configs and the per-resource amounts that users edit. Pure. */
-import { thousandths } from '../../base/text/format.js';
+import { roundToThousandths } from '../../base/text/format.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type * as quota from '../../wire/gen/quota.js';
 
 /** Amounts keyed by resource name. `mem` and `disk` are in MB. */
-export type Amounts = Readonly<Record<string, number>>;
+export type QuotaAmounts = Readonly<Record<string, number>>;
 
 export interface Quota {
-  readonly guarantees: Amounts;
-  readonly limits: Amounts;
+  readonly guarantees: QuotaAmounts;
+  readonly limits: QuotaAmounts;
 }
 
-export function amountsOf(scalars: Readonly<Record<string, mesos.Value_Scalar>> = {}): Amounts {
-  return Object.fromEntries(Object.entries(scalars).map(([name, { value }]) => [name, thousandths(value)]));
+export function toQuotaAmounts(scalars: Readonly<Record<string, mesos.Value_Scalar>> = {}): QuotaAmounts {
+  return Object.fromEntries(Object.entries(scalars).map(([name, { value }]) => [name, roundToThousandths(value)]));
 }
 
 /** Converts quotas, keyed by role, to wire `QuotaConfig` messages. */
-export function configsOf(quotas: ReadonlyMap<string, Quota>): quota.QuotaConfig[] {
+export function toQuotaConfigs(quotas: ReadonlyMap<string, Quota>): quota.QuotaConfig[] {
   return Array.from(quotas, ([role, { guarantees, limits }]) => ({
     role,
     guarantees: scalarsOf(guarantees),
@@ -24,6 +24,6 @@ export function configsOf(quotas: ReadonlyMap<string, Quota>): quota.QuotaConfig
   }));
 }
 
-function scalarsOf(amounts: Amounts): Record<string, mesos.Value_Scalar> {
+function scalarsOf(amounts: QuotaAmounts): Record<string, mesos.Value_Scalar> {
   return Object.fromEntries(Object.entries(amounts).map(([name, value]) => [name, { value }]));
 }

@@ -5,10 +5,10 @@
 import { formatCount, formatSize, formatSizeOf } from '../../base/text/format.js';
 import { fairnessBar } from '../text/bars.js';
 import { sanitize } from '../text/width.js';
-import { column, type Field, field, foreign, severityField } from './field.js';
-import { rankOf } from './health.js';
+import { column, type Field, field, sanitizeCell, severityField } from './field.js';
+import { severityRank } from './health.js';
 import { type JsonField, json } from './json.js';
-import { JUDGEMENT_JSON } from './judgement-json.js';
+import { SEVERITY_JSON } from './judgement-json.js';
 import { naturalKey } from './natural-key.js';
 import type { RoleRow } from './rows.js';
 
@@ -16,14 +16,14 @@ const FAIRNESS_CELLS = 19;
 
 export const ROLE_FIELDS: readonly Field<RoleRow>[] = [
   // Keep each role tree together and put the most severe tree first. Otherwise sort by name.
-  field('problem', 'problem', () => undefined, { sortValue: (row) => `${rankOf(row.treeSeverity)}${treeKey(row)}` }),
+  field('problem', 'problem', () => undefined, { sortValue: (row) => `${severityRank(row.treeSeverity)}${treeKey(row)}` }),
   column('role', 'text', ({ key }) => key, {
     aliases: ['name', 'id'],
     sortValue: treeKey,
     priority: 1,
     isFlexible: true,
     width: 12,
-    text: ({ key, depth }, { asTree }) => (asTree ? leafName(key, depth) : foreign(key)),
+    text: ({ key, depth }, { asTree }) => (asTree ? leafName(key, depth) : sanitizeCell(key)),
   }),
   column('weight', 'number', ({ role }) => role.weight ?? 1, {
     priority: 7,
@@ -99,7 +99,7 @@ export const ROLE_JSON: readonly JsonField<RoleRow>[] = [
   json('fair_share', 'number?', ({ role }) => role.fair_share, '0 to 1: its part by weight; null: it wants nothing.'),
   json('guarantee', 'amounts?', ({ role }) => role.guarantee, 'Quota; null: none.'),
   json('limit', 'amounts?', ({ role }) => role.limit, 'Quota; null: none.'),
-  ...JUDGEMENT_JSON,
+  ...SEVERITY_JSON,
 ];
 
 /** Returns a sort key for depth-first tree order. The separator sorts first, so `web/front` precedes `web-2`. */
@@ -108,7 +108,7 @@ function treeKey({ key }: RoleRow): string {
 }
 
 function leafName(name: string, depth: number): string {
-  return depth === 0 ? foreign(name) : '  '.repeat(depth) + foreign(name.slice(name.lastIndexOf('/') + 1));
+  return depth === 0 ? sanitizeCell(name) : '  '.repeat(depth) + sanitizeCell(name.slice(name.lastIndexOf('/') + 1));
 }
 
 /** Formats a role weight, such as `2.0`, `0.05` or `1,000`. */

@@ -6,8 +6,8 @@ import { APP_RANKS, rankOfApp } from '../../services/client/app-order.js';
 import type { AppReport, JobReport } from '../../services/http/reports.js';
 import { sanitize } from '../text/width.js';
 import { appRollout, appRow, jobRow } from './app-rows.js';
-import { shortInstance } from './app-words.js';
-import { type Column, column, type Field, field, foreign, problemField, severityField } from './field.js';
+import { shortInstanceId } from './app-words.js';
+import { type Column, column, type Field, field, sanitizeCell, problemField, severityField } from './field.js';
 import type { Severity } from './rows.js';
 import type { AppRow, AppVersion, InstanceRow, JobRow, RolloutStep, RunRow } from './service-rows.js';
 
@@ -156,7 +156,7 @@ export const JOB_FIELDS: readonly Field<ListedJob>[] = [
 
 export const INSTANCE_FIELDS: readonly Field<InstanceRow>[] = [
   problemField(({ since }) => since),
-  column('instance', 'text', ({ key }) => shortInstance(key), { aliases: ['id'], priority: 1, width: 8 }),
+  column('instance', 'text', ({ key }) => shortInstanceId(key), { aliases: ['id'], priority: 1, width: 8 }),
   stateColumn(({ state }) => state),
   hostColumn(),
   column('address', 'text', ({ address }) => address, { priority: 6, width: 7, isWide: true }),
@@ -198,7 +198,7 @@ export const VERSION_FIELDS: readonly Field<ListedVersion>[] = [
   column('version', 'text', ({ version }) => version, {
     priority: 1,
     width: 24,
-    text: ({ isCurrent, version }) => `${foreign(version)}${isCurrent ? ' now' : ''}`,
+    text: ({ isCurrent, version }) => `${sanitizeCell(version)}${isCurrent ? ' now' : ''}`,
   }),
   column('age', 'age', ({ at }) => at, { priority: 2, width: 5 }),
   column('by', 'text', ({ by }) => by, { priority: 3, width: 6, maxWidth: 20 }),

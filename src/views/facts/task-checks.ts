@@ -1,12 +1,12 @@
 /** Formats the latest results of a task's health check and general check. Pure. */
 import type * as mesos from '../../wire/gen/mesos.js';
-import { healthWord } from './task.js';
-import { statusesOf, type TaskMatch } from './task-detail.js';
+import { taskHealthLabel } from './task.js';
+import { taskStatusHistory, type TaskMatch } from './task-detail.js';
 
 /** Returns the task's health, with the failure message if it is unhealthy. Undefined if it has no health check. */
-export function healthText(match: TaskMatch): string | undefined {
-  const word = healthWord(match.task);
-  const last = statusesOf(match).at(-1);
+export function taskHealthText(match: TaskMatch): string | undefined {
+  const word = taskHealthLabel(match.task);
+  const last = taskStatusHistory(match).at(-1);
   if (word === undefined) return match.task_detail?.health_check === undefined ? undefined : 'not known yet';
   // Only a TASK_RUNNING status carries the check's message. A terminal status describes the termination instead.
   const why = match.task.healthy === false && last?.state === 'TASK_RUNNING' ? last.message : undefined;
@@ -14,8 +14,8 @@ export function healthText(match: TaskMatch): string | undefined {
 }
 
 /** Returns the latest result of the task's general (non-health) check. Undefined if it has none. */
-export function checkText(match: TaskMatch): string | undefined {
-  const found = statusesOf(match).at(-1)?.check_status;
+export function taskCheckText(match: TaskMatch): string | undefined {
+  const found = taskStatusHistory(match).at(-1)?.check_status;
   return found?.type === undefined ? undefined : (resultOf(found) ?? 'no result');
 }
 

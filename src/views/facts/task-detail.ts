@@ -7,8 +7,8 @@ import { ignoredFieldsIn } from '../../wire/ignored-fields.js';
 import { noticesIn } from '../../wire/task-notices.js';
 import { agentAddress } from './agent.js';
 import { LABEL_JSON } from './framework-detail.js';
-import { judgeTask } from './health.js';
-import { type JsonField, json, jsonList, recordOf } from './json.js';
+import { assessTaskHealth } from './health.js';
+import { type JsonField, json, jsonList, toJsonRecord } from './json.js';
 import { type TaskRow, taskKeyOf } from './rows.js';
 import { TASK_JSON } from './task.js';
 
@@ -20,7 +20,7 @@ export type TaskMatch = Response_Match & {
 
 /** Builds a task row from a FIND match. `now` is the estimated master time, in Unix seconds. */
 export function taskRow({ task, framework, agent }: TaskMatch, now: number): TaskRow {
-  const { severity, note } = judgeTask(task, now);
+  const { severity, note } = assessTaskHealth(task, now);
   return {
     key: taskKeyOf(task.framework_id.value, task.task_id.value),
     task,
@@ -51,33 +51,33 @@ export const TASK_DETAIL_JSON: readonly JsonField<TaskMatch>[] = [
     "HOST:PORT of its agent's API.",
   ),
   json('fetching', 'text?', ({ fetching }) => fetching, 'The file that its agent is just fetching for it.'),
-  json('sandbox', 'text?', sandboxOf, "As the agent's file API names it."),
+  json('sandbox', 'text?', taskSandboxPath, "As the agent's file API names it."),
   json(
     'ignored_fields',
     'texts',
     ignoredFieldsOf,
     'Fields of the task that have no effect on its agent, with the reason.',
   ),
-  jsonList('statuses', STATUS_JSON, statusesOf, 'Oldest first.'),
+  jsonList('statuses', STATUS_JSON, taskStatusHistory, 'Oldest first.'),
 ];
 
 export function taskDetailRecord(match: TaskMatch, now: number): object {
-  return { ...recordOf(TASK_JSON, taskRow(match, now)), ...recordOf(TASK_DETAIL_JSON, match) };
+  return { ...toJsonRecord(TASK_JSON, taskRow(match, now)), ...toJsonRecord(TASK_DETAIL_JSON, match) };
 }
 
 /** Returns the task's status updates, oldest first. */
-export function statusesOf({ task_detail }: Response_Match): readonly mesos.TaskStatus[] {
+export function taskStatusHistory({ task_detail }: Response_Match): readonly mesos.TaskStatus[] {
   return [...(task_detail?.statuses ?? [])].sort((left, right) => (left.timestamp ?? 0) - (right.timestamp ?? 0));
 }
 
 /** Returns the fields that the task's agent has reported as having no effect. */
 export function ignoredFieldsOf(match: Response_Match): readonly string[] {
-  return [...new Set(statusesOf(match).flatMap(({ labels }) => ignoredFieldsIn(labels)))];
+  return [...new Set(taskStatusHistory(match).flatMap(({ labels }) => ignoredFieldsIn(labels)))];
 }
 
 /** Returns the task's container ID, from the newest status update that has one. */
-export function containerOf(match: Response_Match): mesos.ContainerID | undefined {
-  return statusesOf(match)
+export function taskContainerId(match: Response_Match): mesos.ContainerID | undefined {
+  return taskStatusHistory(match)
     .map(({ container_status }) => container_status?.container_id)
     .findLast((id) => id !== undefined);
 }
@@ -86,23 +86,23 @@ export function containerOf(match: Response_Match): mesos.ContainerID | undefine
  * Returns the task's sandbox path, or undefined if it was never assigned to an agent. For a task group member without
  * status updates, assumes the latest run of its executor.
  */
-export function sandboxOf(match: Response_Match): string | undefined {
+export function taskSandboxPath(match: Response_Match): string | undefined {
   if (match.task?.agent_id === undefined) return undefined;
   const { executor_id, framework_id, in_group, task_id } = match.task;
   const executorId = executor_id?.value ?? task_id.value;
   if (in_group !== true) return sandboxPath(framework_id.value, executorId);
-  return sandboxPath(framework_id.value, executorId, task_id.value, containerOf(match)?.parent?.value);
+  return sandboxPath(framework_id.value, executorId, task_id.value, taskContainerId(match)?.parent?.value);
 }
 
 /** Whether the task's process never started, so that it has no output. */
-export function neverBegan({ reason, state }: Task): boolean {
+export function taskNeverStarted({ reason, state }: Task): boolean {
   const isRefused = state === 'TASK_ERROR' || state === 'TASK_DROPPED' || state === 'TASK_STAGING';
   return isRefused || reason === 'REASON_CONTAINER_LAUNCH_FAILED' || reason === 'REASON_TASK_KILLED_DURING_LAUNCH';
 }
 
 /** Returns the grace period after which the task got SIGKILL, in seconds. A period of 0 asks for SIGKILL and is ignored. */
 export function expiredGraceOf(match: Response_Match): number | undefined {
-  return statusesOf(match)
+  return taskStatusHistory(match)
     .map(({ labels }) => noticesIn(labels).killedAfterGraceSeconds)
     .find(Boolean);
 }

@@ -8,9 +8,9 @@ import { hostAndPort } from '../../net/address.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import * as mesos from '../../wire/gen/mesos.js';
 import { sanitize } from '../text/width.js';
-import { column, type Field, field, foreign, hiddenField, problemField, severityField } from './field.js';
-import { type JsonField, json, jsonList, jsonWord } from './json.js';
-import { JUDGEMENT_JSON } from './judgement-json.js';
+import { column, type Field, field, sanitizeCell, hiddenField, problemField, severityField } from './field.js';
+import { type JsonField, json, jsonList, jsonEnum } from './json.js';
+import { SEVERITY_JSON } from './judgement-json.js';
 import type { TaskRow } from './rows.js';
 
 export const TASK_FIELDS: readonly Field<TaskRow>[] = [
@@ -22,8 +22,8 @@ export const TASK_FIELDS: readonly Field<TaskRow>[] = [
     width: 12,
   }),
   column('framework', 'text', ({ frameworkName }) => frameworkName, { priority: 5, width: 9, maxWidth: 20 }),
-  column('state', 'text', ({ task }) => taskStateWord(task.state), {
-    words: [...mesos.TaskState.numberOf.keys()].map(taskStateWord),
+  column('state', 'text', ({ task }) => taskStateLabel(task.state), {
+    words: [...mesos.TaskState.numberOf.keys()].map(taskStateLabel),
     priority: 2,
     isState: true,
     width: 11,
@@ -40,7 +40,7 @@ export const TASK_FIELDS: readonly Field<TaskRow>[] = [
     priority: 6,
     width: 8,
     maxWidth: 24,
-    text: ({ task, hostname }, { shortId }) => foreign(hostname || shortId(task.agent_id?.value ?? '')),
+    text: ({ task, hostname }, { shortId }) => sanitizeCell(hostname || shortId(task.agent_id?.value ?? '')),
   }),
   column('since', 'age', ({ task }) => task.since, { aliases: ['age'], priority: 3, width: 5 }),
   column('why', 'text', ({ note }) => note, {
@@ -52,7 +52,7 @@ export const TASK_FIELDS: readonly Field<TaskRow>[] = [
     text: ({ note }) => sanitize(note),
   }),
   column('role', 'text', ({ task }) => task.role, { priority: 9, isWide: true, width: 9, maxWidth: 20 }),
-  column('health', 'text', ({ task }) => healthWord(task), { priority: 10, isWide: true, width: 9 }),
+  column('health', 'text', ({ task }) => taskHealthLabel(task), { priority: 10, isWide: true, width: 9 }),
   column('address', 'text', ({ task }) => addressText(task), {
     heading: 'IP:PORT',
     aliases: ['ip'],
@@ -99,7 +99,7 @@ export const TASK_JSON: readonly JsonField<TaskRow>[] = [
   json('name', 'text', ({ task }) => task.name ?? task.task_id.value),
   json('role', 'text?', ({ task }) => task.role),
   json('state', 'task-state', ({ task }) => task.state, 'As on the wire.'),
-  jsonWord('place', ['LIVE', 'UNREACHABLE', 'COMPLETED'], ({ task }) => task.place ?? 'LIVE'),
+  jsonEnum('place', ['LIVE', 'UNREACHABLE', 'COMPLETED'], ({ task }) => task.place ?? 'LIVE'),
   json('since', 'time', ({ task }) => task.since, 'Of the state.'),
   json('launched_at', 'time', ({ task }) => task.launched_at),
   json('agent_id', 'text?', ({ task }) => task.agent_id?.value),
@@ -121,16 +121,16 @@ export const TASK_JSON: readonly JsonField<TaskRow>[] = [
   json('ports', 'counts', ({ task }) => task.ports, 'Of its machine.'),
   json('networks', 'texts', ({ task }) => task.networks, 'Of its own, by name; none: that of its machine.'),
   jsonList('published', PORT_JSON, ({ task }) => task.published ?? [], 'Ports of its machine that lead to it.'),
-  ...JUDGEMENT_JSON,
+  ...SEVERITY_JSON,
 ];
 
 /** Strips the prefix from a task state: `TASK_RUNNING` becomes `RUNNING`. */
-export function taskStateWord(state: string): string {
+export function taskStateLabel(state: string): string {
   return state.replace(/^TASK_/, '');
 }
 
 /** Returns `healthy` or `unhealthy`, or undefined if the task has no health check result. */
-export function healthWord({ healthy }: api.Task): string | undefined {
+export function taskHealthLabel({ healthy }: api.Task): string | undefined {
   if (healthy === undefined) return undefined;
   return healthy ? 'healthy' : 'unhealthy';
 }
@@ -141,11 +141,11 @@ export function portsAtAddress({ networks = [], ports = [], published = [] }: ap
 }
 
 /** Formats the task's published ports, such as `node-3:31005 -> 80, node-3:31006 -> 53/udp`. */
-export function publishedText({ published = [] }: api.Task, host: string): string | undefined {
+export function publishedPortsText({ published = [] }: api.Task, host: string): string | undefined {
   const texts = published.map((mapping) => {
     const protocol = protocolOf(mapping);
-    const way = hostAndPort(sanitize(host), mapping.host_port);
-    return `${way} -> ${mapping.container_port}${protocol === 'tcp' ? '' : `/${protocol}`}`;
+    const hostAddress = hostAndPort(sanitize(host), mapping.host_port);
+    return `${hostAddress} -> ${mapping.container_port}${protocol === 'tcp' ? '' : `/${protocol}`}`;
   });
   return texts.length === 0 ? undefined : texts.join(', ');
 }

@@ -5,38 +5,38 @@
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import type { Amounts } from '../facts/amounts.js';
 
-const PARTS = 1000;
+const SCALE = 1000;
 const NAMES = ['cpus', 'gpus', 'mem_mb', 'disk_mb'] as const satisfies readonly (keyof Amounts)[];
 
 export class AmountSum {
-  readonly #parts: Record<keyof Amounts, number> = { cpus: 0, gpus: 0, mem_mb: 0, disk_mb: 0 };
+  readonly #thousandths: Record<keyof Amounts, number> = { cpus: 0, gpus: 0, mem_mb: 0, disk_mb: 0 };
 
   add(amounts: api.Amounts | undefined, sign: 1 | -1): void {
     if (amounts !== undefined)
-      for (const name of NAMES) this.#parts[name] += sign * Math.round((amounts[name] ?? 0) * PARTS);
+      for (const name of NAMES) this.#thousandths[name] += sign * Math.round((amounts[name] ?? 0) * SCALE);
   }
 
   /** Returns, per resource, the larger of this sum and the sum of `parts`, so that a total is never below its usage. */
   atLeast(...parts: readonly AmountSum[]): AmountSum {
-    return this.#with((name) => Math.max(this.#parts[name], sumOf(parts, name)));
+    return this.#with((name) => Math.max(this.#thousandths[name], sumOf(parts, name)));
   }
 
   without(...parts: readonly AmountSum[]): AmountSum {
-    return this.#with((name) => this.#parts[name] - sumOf(parts, name));
+    return this.#with((name) => this.#thousandths[name] - sumOf(parts, name));
   }
 
   toAmounts(): Amounts {
-    const { cpus, gpus, mem_mb, disk_mb } = this.#parts;
-    return { cpus: cpus / PARTS, gpus: gpus / PARTS, mem_mb: mem_mb / PARTS, disk_mb: disk_mb / PARTS };
+    const { cpus, gpus, mem_mb, disk_mb } = this.#thousandths;
+    return { cpus: cpus / SCALE, gpus: gpus / SCALE, mem_mb: mem_mb / SCALE, disk_mb: disk_mb / SCALE };
   }
 
   static partsOf(sum: AmountSum, name: keyof Amounts): number {
-    return sum.#parts[name];
+    return sum.#thousandths[name];
   }
 
   #with(value: (name: keyof Amounts) => number): AmountSum {
     const made = new AmountSum();
-    for (const name of NAMES) made.#parts[name] = value(name);
+    for (const name of NAMES) made.#thousandths[name] = value(name);
     return made;
   }
 }

@@ -10,17 +10,17 @@ import type { Amounts } from '../facts/amounts.js';
 import type { EventRow, ProblemList, RowOf, TableName } from '../facts/rows.js';
 import { StreamModel } from './stream-model.js';
 
-export { type EventLine, wordEvent } from './event-words.js';
+export { type EventLine, formatEventLines } from './event-words.js';
 
 export interface ClusterModel {
   /** Incremented on every change that could affect a view. */
   readonly version: number;
-  readonly connection: Connection;
+  readonly connection: ModelConnectionState;
   /** Whether a complete snapshot has been received. Until then, an empty table does not imply an empty cluster. */
   readonly hasSnapshot: boolean;
-  readonly cluster: ClusterFacts;
-  readonly totals: Totals;
-  readonly history: History;
+  readonly cluster: ClusterSummary;
+  readonly totals: ClusterTotals;
+  readonly history: ClusterHistory;
   /** The event log, newest first, with at most 1,000 entries. */
   readonly events: readonly EventRow[];
   readonly tables: { readonly [Name in TableName]: Table<RowOf[Name]> };
@@ -39,7 +39,7 @@ export interface ClusterModel {
   setServiceProblems(problems: ProblemList): void;
 }
 
-export type Connection =
+export type ModelConnectionState =
   | { readonly kind: 'connecting' }
   /** The snapshot is loading: `received` of `expected` tasks have arrived. */
   | { readonly kind: 'syncing'; readonly received: number; readonly expected: number; readonly sinceUnixMs: number }
@@ -51,7 +51,7 @@ export type Connection =
       readonly retryAtUnixMs: number;
     };
 
-export interface ClusterFacts {
+export interface ClusterSummary {
   /** The cluster's name, or a prefix of its ID. Empty before the first connection. */
   readonly name: string;
   readonly info: api.Response_Info | undefined;
@@ -62,7 +62,7 @@ export interface ClusterFacts {
   readonly sight: string;
 }
 
-export interface Totals {
+export interface ClusterTotals {
   /** Total resources of the agents that are ACTIVE, DRAINING, DRAINED, DEACTIVATED or DISCONNECTED. */
   readonly total: Amounts;
   readonly allocated: Amounts;
@@ -85,7 +85,7 @@ export interface Totals {
 }
 
 /** Recent cluster activity. Each series has one point per 5 s, oldest first, for up to 120 points (ten minutes). */
-export interface History {
+export interface ClusterHistory {
   /** Allocated fraction of the total, from 0 to 1. */
   readonly cpus: readonly number[];
   readonly mem_mb: readonly number[];
@@ -115,12 +115,12 @@ export interface Table<R> {
 }
 
 export interface ViewOptions {
-  readonly order?: Order | undefined;
+  readonly order?: SortOrder | undefined;
   /** Filter expression with search words, `field=value` and `!not` terms. Empty matches all rows. See DESIGN.md. */
   readonly filter?: string | undefined;
 }
 
-export interface Order {
+export interface SortOrder {
   /** A column of `fieldsOf(table)`; 'problem' (problems first, then newest) is the default of every table. */
   readonly column: string;
   readonly descending: boolean;
@@ -131,7 +131,7 @@ export interface SortedView<R> {
   readonly version: number;
   /** Number of rows that match the filter. */
   readonly size: number;
-  readonly order: Order;
+  readonly order: SortOrder;
   readonly filter: string;
   /** The filter's parse error, such as an unknown field. Empty if it is valid. Invalid terms are ignored. */
   readonly filterError: string;
@@ -139,7 +139,7 @@ export interface SortedView<R> {
   window(from: number, count: number): readonly R[];
   /** Returns the row's current index, or -1 if the row is filtered out or was removed. */
   indexOf(key: string): number;
-  setOrder(order: Order): void;
+  setOrder(order: SortOrder): void;
   setFilter(filter: string): void;
   close(): void;
 }

@@ -8,12 +8,12 @@ import { sameValue } from './same-value.js';
 /**
  * Maximum size of an intern table. With more distinct values, interning no longer pays off and the table is cleared.
  */
-const MOST_KEPT = 20_000;
+const MAX_INTERNED = 20_000;
 
 export class TaskCompactor {
   readonly #ids = new Map<string, { readonly value: string }>();
   readonly #texts = new Map<string, string>();
-  readonly #known = new Map<string, api.Amounts>();
+  readonly #internedAmounts = new Map<string, api.Amounts>();
 
   /** Returns a compact copy of `task`. Reuses unchanged values from `old`, the previous record of the same task. */
   compact(task: api.Task, old: api.Task | undefined): api.Task {
@@ -48,24 +48,24 @@ export class TaskCompactor {
   }
 
   #id({ value }: { readonly value: string }): { readonly value: string } {
-    return kept(this.#ids, value, () => ({ value }));
+    return intern(this.#ids, value, () => ({ value }));
   }
 
   #text(text: string): string {
-    return kept(this.#texts, text, () => text);
+    return intern(this.#texts, text, () => text);
   }
 
   #amounts(amounts: api.Amounts | undefined, old: api.Amounts | undefined): api.Amounts | undefined {
     if (amounts === undefined || sameValue(amounts, old)) return amounts && old;
     const { cpus, gpus, mem_mb, disk_mb } = amounts;
-    return kept(this.#known, `${cpus} ${gpus} ${mem_mb} ${disk_mb}`, () => ({ cpus, gpus, mem_mb, disk_mb }));
+    return intern(this.#internedAmounts, `${cpus} ${gpus} ${mem_mb} ${disk_mb}`, () => ({ cpus, gpus, mem_mb, disk_mb }));
   }
 }
 
-function kept<T>(values: Map<string, T>, key: string, make: () => T): T {
+function intern<T>(values: Map<string, T>, key: string, make: () => T): T {
   const known = values.get(key);
   if (known !== undefined) return known;
-  if (values.size >= MOST_KEPT) values.clear();
+  if (values.size >= MAX_INTERNED) values.clear();
   const made = make();
   values.set(key, made);
   return made;

@@ -4,12 +4,12 @@
  * neither flood the screen nor evict important events such as a lost agent. Pure.
  */
 import type { EventRow } from '../facts/rows.js';
-import type { EventLine, IsRoutineWanted } from './event-words.js';
+import type { EventLine, RoutineEventFilter } from './event-words.js';
 
-const MOST_MAIN = 700;
-const MOST_ROUTINE = 300;
+const MAX_MAIN_LINES = 700;
+const MAX_ROUTINE_LINES = 300;
 /** Routine lines are dropped while more than this many have arrived in the last 10 to 20 s. */
-const MOST_READABLE = 30;
+const ROUTINE_RATE_LIMIT = 30;
 const WINDOW_SECONDS = 10;
 
 export class EventLog {
@@ -21,22 +21,22 @@ export class EventLog {
   #arrived = { window: 0, now: 0, before: 0 };
 
   /** Counts a routine line and returns whether to keep it. Call once per line, before the cost of formatting it. */
-  readonly wantsRoutine: IsRoutineWanted = (time) => this.#isReadable(time);
+  readonly wantsRoutine: RoutineEventFilter = (time) => this.#isReadable(time);
 
   /** Appends a main line, or a routine line that `wantsRoutine` accepted. Ignores detail lines. */
   add(line: EventLine): void {
     if (line.weight === 'detail') return;
     const { weight, time, severity, kind, key, text } = line;
-    const [ring, most] = weight === 'main' ? [this.#main, MOST_MAIN] : [this.#routine, MOST_ROUTINE];
+    const [ring, max] = weight === 'main' ? [this.#main, MAX_MAIN_LINES] : [this.#routine, MAX_ROUTINE_LINES];
     ring.push({ sequence: ++this.#sequence, time, severity, kind, key, text });
     // Trim in batches, because shifting the array for every line would be expensive.
-    if (ring.length >= 2 * most) ring.splice(0, ring.length - most);
+    if (ring.length >= 2 * max) ring.splice(0, ring.length - max);
     this.#merged = undefined;
   }
 
   /** The retained lines, newest first. */
   get rows(): readonly EventRow[] {
-    this.#merged ??= [...this.#main.slice(-MOST_MAIN), ...this.#routine.slice(-MOST_ROUTINE)].sort(
+    this.#merged ??= [...this.#main.slice(-MAX_MAIN_LINES), ...this.#routine.slice(-MAX_ROUTINE_LINES)].sort(
       (a, b) => b.sequence - a.sequence,
     );
     return this.#merged;
@@ -47,6 +47,6 @@ export class EventLog {
     const { window: last, now } = this.#arrived;
     if (window !== last) this.#arrived = { window, now: 0, before: window === last + 1 ? now : 0 };
     this.#arrived.now++;
-    return this.#arrived.now + this.#arrived.before <= MOST_READABLE;
+    return this.#arrived.now + this.#arrived.before <= ROUTINE_RATE_LIMIT;
   }
 }

@@ -1,14 +1,14 @@
 /**
- * Formats stream events as log lines for operators. `wordEvent` compares an event with the model, so it must run before
+ * Formats stream events as log lines for operators. `formatEventLines` compares an event with the model, so it must run before
  * the event is applied. Untrusted text is sanitized here. Pure.
  */
 
 import { formatAge, formatCount, formatCounted, formatScalar, formatSize, shortId } from '../../base/text/format.js';
 import { hostAndPort } from '../../net/address.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
-import { isBadEnd, isBelowGuarantee, judgeAgent, judgeFramework, judgeTask } from '../facts/health.js';
+import { isTaskFailure, isBelowGuarantee, assessAgentHealth, assessFrameworkHealth, assessTaskHealth } from '../facts/health.js';
 import { type EventRow, taskKeyOf } from '../facts/rows.js';
-import { taskStateWord } from '../facts/task.js';
+import { taskStateLabel } from '../facts/task.js';
 import { sanitize } from '../text/width.js';
 import type { ClusterModel } from './cluster-model.js';
 
@@ -18,29 +18,29 @@ export interface EventLine extends Omit<EventRow, 'sequence'> {
   readonly weight: 'main' | 'routine' | 'detail';
 }
 
-export type WordingModel = Pick<ClusterModel, 'cluster' | 'tables'>;
+export type EventFormatContext = Pick<ClusterModel, 'cluster' | 'tables'>;
 
 /** Decides whether to format a routine line with the given timestamp. */
-export type IsRoutineWanted = (time: number) => boolean;
+export type RoutineEventFilter = (time: number) => boolean;
 
 /**
  * Formats `event`, including offer events, as log lines. Call it before `model.apply(event)`. Routine lines are
  * produced only if `isWanted` accepts them.
  */
-export function wordEvent(
-  model: WordingModel,
+export function formatEventLines(
+  model: EventFormatContext,
   event: api.Event,
-  isWanted: IsRoutineWanted = () => true,
+  isWanted: RoutineEventFilter = () => true,
 ): readonly EventLine[] {
   switch (event.type) {
     case 'SUBSCRIBED':
       return event.subscribed === undefined ? [] : [subscribedLine(model, event.subscribed.info, event.time)];
     case 'AGENTS_UPDATED':
-      return wordAgents(model, event);
+      return agentLines(model, event);
     case 'AGENT_REMOVED':
       return event.agent_removed === undefined ? [] : [agentRemovedLine(model, event.agent_removed, event.time)];
     case 'FRAMEWORKS_UPDATED':
-      return wordFrameworks(model, event);
+      return frameworkLines(model, event);
     case 'FRAMEWORK_REMOVED':
       return event.framework_removed === undefined
         ? []
@@ -52,7 +52,7 @@ export function wordEvent(
     case 'OFFERS_ENDED':
       return (event.offers_ended ?? []).map((ended) => offerEndedLine(model, ended, event.time));
     case 'ROLES_UPDATED':
-      return (event.roles_updated?.roles ?? []).flatMap((role) => wordRole(model, role, event.time, isWanted));
+      return (event.roles_updated?.roles ?? []).flatMap((role) => roleLines(model, role, event.time, isWanted));
     default:
       return [];
   }
@@ -62,8 +62,8 @@ function line(of: Omit<EventLine, 'weight'>, weight: EventLine['weight'] = 'main
   return { ...of, text: sanitize(of.text), weight };
 }
 
-function subscribedLine({ cluster }: WordingModel, info: api.Response_Info, time: number): EventLine {
-  const leader = leaderOf(info);
+function subscribedLine({ cluster }: EventFormatContext, info: api.Response_Info, time: number): EventLine {
+  const leader = formatLeaderAddress(info);
   const term = Number(info.term);
   const isNew = cluster.info !== undefined && (leader !== cluster.leader || term !== cluster.term);
   return line({
@@ -76,7 +76,7 @@ function subscribedLine({ cluster }: WordingModel, info: api.Response_Info, time
 }
 
 /** Returns the leader's address as `host:port`. */
-export function leaderOf({ master_info }: api.Response_Info): string {
+export function formatLeaderAddress({ master_info }: api.Response_Info): string {
   const { address } = master_info;
   const host = address?.hostname || master_info.hostname || address?.ip || dotted(master_info.ip);
   return hostAndPort(host, address?.port ?? master_info.port);
@@ -87,21 +87,21 @@ function dotted(ip: number): string {
   return [ip & 255, (ip >>> 8) & 255, (ip >>> 16) & 255, ip >>> 24].join('.');
 }
 
-function wordAgents(model: WordingModel, { time, agents_updated }: api.Event): readonly EventLine[] {
+function agentLines(model: EventFormatContext, { time, agents_updated }: api.Event): readonly EventLine[] {
   return (agents_updated?.agents ?? []).map((agent) => {
     const key = agent.agent_id.value;
     const before = model.tables.agents.get(key);
     const name = agent.hostname ?? before?.agent.hostname ?? shortId(key);
     const tasks = before?.usage.tasks ?? agent.usage?.tasks ?? 0;
-    const what = agentWords(agents_updated?.reason ?? 'UNKNOWN', agent, before?.agent.state, tasks);
-    const { severity } = judgeAgent(agent);
+    const what = describeAgentUpdate(agents_updated?.reason ?? 'UNKNOWN', agent, before?.agent.state, tasks);
+    const { severity } = assessAgentHealth(agent);
     const text = `agent ${name} ${what ?? 'changed'}`;
     return line({ time, severity, kind: 'agent', key, text }, what === undefined ? 'detail' : 'main');
   });
 }
 
 /** Describes an agent update. Returns undefined if neither its registration nor its state changed. */
-function agentWords(
+function describeAgentUpdate(
   reason: api.Event_AgentsUpdated_Reason,
   { agent_id, state }: api.Agent,
   before: api.Agent_State | undefined,
@@ -123,27 +123,27 @@ const AGENT_REMOVALS: Readonly<Record<api.Event_AgentRemoved_Reason, string>> = 
   PRUNED: 'forgotten, unreachable for too long',
 };
 
-function agentRemovedLine(model: WordingModel, removed: api.Event_AgentRemoved, time: number): EventLine {
+function agentRemovedLine(model: EventFormatContext, removed: api.Event_AgentRemoved, time: number): EventLine {
   const key = removed.agent_id.value;
   const name = removed.hostname ?? model.tables.agents.get(key)?.agent.hostname ?? shortId(key);
   const severity = removed.reason === 'GONE' || removed.reason === 'PRUNED' ? 'unknown' : 'normal';
   return line({ time, severity, kind: 'agent', key, text: `agent ${name} ${AGENT_REMOVALS[removed.reason]}` });
 }
 
-function wordFrameworks(model: WordingModel, { time, frameworks_updated }: api.Event): readonly EventLine[] {
+function frameworkLines(model: EventFormatContext, { time, frameworks_updated }: api.Event): readonly EventLine[] {
   const reason = frameworks_updated?.reason ?? 'UNKNOWN';
   return (frameworks_updated?.frameworks ?? []).map((framework) => {
     const key = framework.framework_id.value;
     const before = model.tables.frameworks.get(key)?.framework;
     const name = framework.name ?? before?.name ?? shortId(key);
-    const what = frameworkWords(reason, framework, before, time);
-    const { severity } = judgeFramework(framework);
+    const what = describeFrameworkUpdate(reason, framework, before, time);
+    const { severity } = assessFrameworkHealth(framework);
     const text = `framework ${name} ${what ?? 'changed'}`;
     return line({ time, severity, kind: 'framework', key, text }, what === undefined ? 'detail' : 'main');
   });
 }
 
-function frameworkWords(
+function describeFrameworkUpdate(
   reason: api.Event_FrameworksUpdated_Reason,
   framework: api.Framework,
   before: api.Framework | undefined,
@@ -172,7 +172,7 @@ const FRAMEWORK_REMOVALS: Readonly<Record<api.Event_FrameworkRemoved_Reason, str
   FORGOTTEN: 'forgotten',
 };
 
-function frameworkRemovedLine(model: WordingModel, removed: api.Event_FrameworkRemoved, time: number): EventLine {
+function frameworkRemovedLine(model: EventFormatContext, removed: api.Event_FrameworkRemoved, time: number): EventLine {
   const key = removed.framework_id.value;
   const name = removed.name ?? model.tables.frameworks.get(key)?.framework.name ?? shortId(key);
   const severity = removed.reason === 'FAILOVER_TIMEOUT' ? 'bad' : 'normal';
@@ -181,34 +181,34 @@ function frameworkRemovedLine(model: WordingModel, removed: api.Event_FrameworkR
 }
 
 /** Formats a task update. Returns undefined if state and health are unchanged, or if `isWanted` rejects the line. */
-function taskLine(model: WordingModel, task: api.Task, time: number, isWanted: IsRoutineWanted): EventLine | undefined {
+function taskLine(model: EventFormatContext, task: api.Task, time: number, isWanted: RoutineEventFilter): EventLine | undefined {
   const key = taskKeyOf(task.framework_id.value, task.task_id.value);
   const before = model.tables.tasks.get(key)?.task;
-  const fellIll = task.healthy === false && before?.healthy !== false && task.state === before?.state;
-  if (task.state === before?.state && !fellIll) return undefined;
-  const weight = taskWeight(task, before, fellIll);
+  const becameUnhealthy = task.healthy === false && before?.healthy !== false && task.state === before?.state;
+  if (task.state === before?.state && !becameUnhealthy) return undefined;
+  const weight = taskWeight(task, before, becameUnhealthy);
   if (weight === 'routine' && !isWanted(time)) return undefined;
-  const { severity, note } = judgeTask(task, time);
+  const { severity, note } = assessTaskHealth(task, time);
   const host = hostOf(model, task.agent_id?.value) || (model.tables.tasks.get(key)?.hostname ?? '');
-  const state = fellIll ? 'unhealthy' : taskStateWord(task.state);
+  const state = becameUnhealthy ? 'unhealthy' : taskStateLabel(task.state);
   const text = `task ${task.task_id.value} ${state}${causeText(task, note)}${host === '' ? '' : `  ${host}`}`;
   return line({ time, severity, kind: 'task', key, text }, weight);
 }
 
 function causeText(task: api.Task, note: string): string {
-  if (note === '' || note === 'killing' || (note === 'unhealthy' && !isBadEnd(task))) return '';
+  if (note === '' || note === 'killing' || (note === 'unhealthy' && !isTaskFailure(task))) return '';
   const limitMb = note === 'OOM' ? (task.limits?.mem_mb ?? task.resources?.mem_mb) : undefined;
   return `, ${note}${limitMb === undefined ? '' : ` ${formatSize(limitMb)}`}`;
 }
 
 /** Rates a task update's importance. Reachability changes are only details, because the agent's event covers them. */
-function taskWeight(task: api.Task, before: api.Task | undefined, fellIll: boolean): EventLine['weight'] {
-  if (isBadEnd(task) || fellIll) return 'main';
+function taskWeight(task: api.Task, before: api.Task | undefined, becameUnhealthy: boolean): EventLine['weight'] {
+  if (isTaskFailure(task) || becameUnhealthy) return 'main';
   if (task.state === 'TASK_UNREACHABLE' || before?.state === 'TASK_UNREACHABLE') return 'detail';
   return 'routine';
 }
 
-function offerMadeLine(model: WordingModel, offer: api.Offer, time: number): EventLine {
+function offerMadeLine(model: EventFormatContext, offer: api.Offer, time: number): EventLine {
   const { cpus = 0, mem_mb = 0 } = offer.resources ?? {};
   const framework = frameworkOf(model, offer.framework_id.value);
   const amounts = `${formatScalar(cpus)} cpus, ${formatSize(mem_mb)}`;
@@ -225,7 +225,7 @@ const OUTCOMES: Readonly<Record<api.Event_OfferEnded_Outcome, string>> = {
   RETURNED: 'returned by',
 };
 
-function offerEndedLine(model: WordingModel, ended: api.Event_OfferEnded, time: number): EventLine {
+function offerEndedLine(model: EventFormatContext, ended: api.Event_OfferEnded, time: number): EventLine {
   const framework = frameworkOf(model, ended.framework_id.value);
   const filter = ended.refuse_seconds === undefined ? '' : `, not again for ${formatAge(ended.refuse_seconds)}`;
   const what = `${OUTCOMES[ended.outcome]} ${framework}${filter}`;
@@ -242,7 +242,7 @@ const QUANTITIES: readonly (readonly [keyof api.Amounts, string, (value: number)
 ];
 
 /** Returns lines for a role whose quota changed or that dropped below its guarantee. */
-function wordRole(model: WordingModel, role: api.Role, time: number, isWanted: IsRoutineWanted): readonly EventLine[] {
+function roleLines(model: EventFormatContext, role: api.Role, time: number, isWanted: RoutineEventFilter): readonly EventLine[] {
   const before = model.tables.roles.get(role.name)?.role;
   if (before === undefined) return [];
   const lines: EventLine[] = [];
@@ -259,11 +259,11 @@ function wordRole(model: WordingModel, role: api.Role, time: number, isWanted: I
   return lines;
 }
 
-function frameworkOf(model: WordingModel, id: string): string {
+function frameworkOf(model: EventFormatContext, id: string): string {
   return model.tables.frameworks.get(id)?.framework.name ?? shortId(id);
 }
 
-function hostOf(model: WordingModel, agentId: string | undefined): string {
+function hostOf(model: EventFormatContext, agentId: string | undefined): string {
   if (agentId === undefined) return '';
   return model.tables.agents.get(agentId)?.agent.hostname ?? shortId(agentId);
 }

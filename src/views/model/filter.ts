@@ -61,7 +61,7 @@ export function parseFilter<R>(text: string, columns: readonly Field<R>[]): Filt
  * Returns the first incomplete term (`state=`, `!`), without quotes. Such a term is harmless while the user is typing,
  * but is an error in a submitted filter.
  */
-export function findUnfinishedPart<R>(text: string, columns: readonly Field<R>[]): string | undefined {
+export function findIncompleteFilterTerm<R>(text: string, columns: readonly Field<R>[]): string | undefined {
   const token = tokensOf(text).find((candidate) => parseToken(candidate, columns) === undefined);
   return token === undefined ? undefined : `${token.isNegated ? '!' : ''}${token.text}`;
 }
@@ -77,14 +77,14 @@ const BLANKS = /("[^"]*"?)|\s*(!=|==|<=|>=|=|<|>)(?:\s+(?!\s|[a-z]\w*\s*(?:!=|[=
 /** Matches a single-quoted value, as in `--filter "state='running'"`, but not an apostrophe inside a word. */
 const SINGLE_QUOTES = /(^|[\s!=:])'([^'"]*)'(?!\S)/g;
 /** Matches a unit separated from its number (`mem>1 GB`, `age<5 m`), so that it is not taken for a search word. */
-const UNIT_APART = /("[^"]*"?)|([=<>]\d+(?:\.\d+)?)\s+(%|[a-zµ]+)(?!\S)/gi;
+const DETACHED_UNIT = /("[^"]*"?)|([=<>]\d+(?:\.\d+)?)\s+(%|[a-zµ]+)(?!\S)/gi;
 const TOKEN = /(!?)((?:"[^"]*"?|[^\s"])+)/g;
 
 function tokensOf(text: string): readonly Token[] {
   const joined = text
     .replaceAll(SINGLE_QUOTES, '$1"$2"')
     .replaceAll(BLANKS, (_all, quoted?: string, operator?: string) => quoted ?? operator ?? '');
-  const whole = joined.replaceAll(UNIT_APART, (all: string, quoted?: string, amount = '', unit = '') =>
+  const whole = joined.replaceAll(DETACHED_UNIT, (all: string, quoted?: string, amount = '', unit = '') =>
     quoted === undefined && isUnit(unit) ? `${amount}${unit}` : all,
   );
   return Array.from(whole.matchAll(TOKEN), ([, negation, body]) => ({
@@ -103,7 +103,7 @@ const COMPARISON = /^([a-z][a-z0-9_]*)(!=|==|<=|>=|=|<|>|:)(.*)$/i;
 /** Parses a token into a term. Returns undefined if it is incomplete (`!`, `state=`), or an error message. */
 function parseToken<R>(token: Token, columns: readonly Field<R>[]): Term<R> | string | undefined {
   const [, name, operator, value] = token.isQuoted ? [] : (COMPARISON.exec(token.text) ?? []);
-  if (name === undefined) return patternComplaint(token, columns) ?? wordTerm(token);
+  if (name === undefined) return validateNoPattern(token, columns) ?? wordTerm(token);
   const column = findField(columns, name);
   // A colon is also part of words such as node-1:5051.
   if (operator === ':' && (column === undefined || column.kind === 'problem')) return wordTerm(token);
@@ -113,7 +113,7 @@ function parseToken<R>(token: Token, columns: readonly Field<R>[]): Term<R> | st
 }
 
 /** Returns an error message if the token uses the unsupported regex syntax of other tools (`name~web.*`). */
-function patternComplaint<R>({ text, isQuoted }: Token, columns: readonly Field<R>[]): string | undefined {
+function validateNoPattern<R>({ text, isQuoted }: Token, columns: readonly Field<R>[]): string | undefined {
   const name = isQuoted ? undefined : /^([a-z]\w*)~/i.exec(text)?.[1];
   return name === undefined || findField(columns, name) === undefined
     ? undefined
@@ -136,7 +136,7 @@ function wordTerm<R>({ text, isNegated }: Token): Term<R> | undefined {
 function comparisonTerm<R>(column: Field<R>, operator: Operator, value: string, isNegated: boolean): Term<R> | string {
   if (column.kind === 'text') return textTerm(column, operator, value, isNegated);
   const wanted = parseQuantity(column.kind, value);
-  if (wanted === undefined) return `${column.key}${operator} needs ${WANTED[column.kind]}, not "${value}"`;
+  if (wanted === undefined) return `${column.key}${operator} needs ${EXPECTED_OPERAND[column.kind]}, not "${value}"`;
   if (column.kind === 'age' || column.kind === 'left') return timeTerm(column, operator, wanted, isNegated);
   return {
     isNegated,
@@ -148,7 +148,7 @@ function comparisonTerm<R>(column: Field<R>, operator: Operator, value: string, 
 }
 
 function textTerm<R>(column: Field<R>, operator: Operator, value: string, isNegated: boolean): Term<R> | string {
-  if (column.words !== undefined) return wordsTerm(column, column.words, operator, value, isNegated);
+  if (column.words !== undefined) return enumTerm(column, column.words, operator, value, isNegated);
   const part = value.toLowerCase();
   const textOf = (row: R) => String(column.value(row) ?? '').toLowerCase();
   if (operator === '==') return { isNegated, matches: (row) => textOf(row) === part };
@@ -157,7 +157,7 @@ function textTerm<R>(column: Field<R>, operator: Operator, value: string, isNega
 }
 
 /** Builds a term for an enum field that matches any listed value: `state=run`, `state=TASK_RUNNING,TASK_STAGING`. */
-function wordsTerm<R>(
+function enumTerm<R>(
   column: Field<R>,
   known: readonly string[],
   operator: Operator,
@@ -166,12 +166,12 @@ function wordsTerm<R>(
 ): Term<R> | string {
   if (operator !== '=' && operator !== '==' && operator !== '!=')
     return `${column.key} is text: use ${column.key}= or ${column.key}!=`;
-  const asked = splitList(value.toUpperCase()).map((word) => word.replace(/^TASK_/, ''));
+  const requested = splitList(value.toUpperCase()).map((word) => word.replace(/^TASK_/, ''));
   const fits = (word: string, part: string) => (operator === '==' ? word === part : word.includes(part));
-  const unknown = asked.find((part) => !known.some((word) => fits(word, part)));
+  const unknown = requested.find((part) => !known.some((word) => fits(word, part)));
   if (unknown !== undefined)
     return `no ${column.key} "${unknown.toLowerCase()}"; there are ${known.join(' ').toLowerCase()}`;
-  const found = new Set(known.filter((word) => asked.some((part) => fits(word, part))));
+  const found = new Set(known.filter((word) => requested.some((part) => fits(word, part))));
   return {
     isNegated: isNegated !== (operator === '!='),
     matches: (row) => found.has(String(column.value(row))),
@@ -190,8 +190,8 @@ function timeTerm<R>(column: Field<R>, operator: Operator, seconds: number, isNe
     return isAge ? Number(at) + seconds : Number(at) - seconds;
   };
   const matches = (row: R, _searchText: () => string, now: number): boolean => {
-    const turn = turnsAt(row);
-    return turn !== undefined && now >= turn === isTrueAfter;
+    const flipTime = turnsAt(row);
+    return flipTime !== undefined && now >= flipTime === isTrueAfter;
   };
   return { isNegated, matches, turnsAt };
 }
@@ -214,7 +214,7 @@ function holds(found: number, operator: Operator, wanted: number): boolean {
   }
 }
 
-const WANTED: Readonly<Record<FieldKind, string>> = {
+const EXPECTED_OPERAND: Readonly<Record<FieldKind, string>> = {
   text: 'a text',
   problem: 'a severity',
   number: 'a number',

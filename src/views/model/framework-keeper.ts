@@ -1,39 +1,39 @@
 /** Maintains the framework rows and propagates name changes to task and offer rows. Pure. */
 import type * as api from '../../wire/gen/mesoctl-api.js';
-import { judgeFramework } from '../facts/health.js';
+import { assessFrameworkHealth } from '../facts/health.js';
 import type { FrameworkRow } from '../facts/rows.js';
 import type { ModelState } from './model-state.js';
 import { sameValue } from './same-value.js';
 
-export interface FrameworkKeeperOptions {
+export interface FrameworkRowTrackerOptions {
   readonly state: ModelState;
   /** Called when a framework's name changes, to refresh the rows that show it. */
   readonly onNameChanged: (frameworkId: string) => void;
   readonly oldestOfferOf: (frameworkId: string) => number | undefined;
 }
 
-export class FrameworkKeeper {
-  constructor(private readonly options: FrameworkKeeperOptions) {}
+export class FrameworkRowTracker {
+  constructor(private readonly options: FrameworkRowTrackerOptions) {}
 
-  put({ usage: told, ...facts }: api.Framework): void {
-    const key = facts.framework_id.value;
+  put({ usage: reportedUsage, ...info }: api.Framework): void {
+    const key = info.framework_id.value;
     const { tables, frameworkNames, generation } = this.options.state;
-    const isRenamed = frameworkNames.setName(key, facts.name);
+    const isRenamed = frameworkNames.setName(key, info.name);
     const old = tables.frameworks.get(key);
-    const framework = old !== undefined && sameValue(old.framework, facts) ? old.framework : facts;
-    const usage = told ?? old?.usage ?? { framework_id: facts.framework_id };
+    const framework = old !== undefined && sameValue(old.framework, info) ? old.framework : info;
+    const usage = reportedUsage ?? old?.usage ?? { framework_id: info.framework_id };
     const oldestOfferAt = this.options.oldestOfferOf(key);
     const row =
       old?.framework === framework && sameValue(old.usage, usage)
         ? old
-        : { key, ...judgeFramework(framework), framework, usage, oldestOfferAt };
+        : { key, ...assessFrameworkHealth(framework), framework, usage, oldestOfferAt };
     if (row !== old) this.#track(old, row);
     tables.frameworks.put(row, generation);
     if (isRenamed) this.options.onNameChanged(key);
   }
 
   /** Updates a framework's usage. Ignores unknown frameworks. */
-  use(usage: api.FrameworkUsage): void {
+  updateUsage(usage: api.FrameworkUsage): void {
     const { frameworks } = this.options.state.tables;
     const old = frameworks.get(usage.framework_id.value);
     if (old !== undefined && !sameValue(old.usage, usage)) frameworks.replace({ ...old, usage });

@@ -4,10 +4,10 @@
  */
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import type { Amounts } from '../facts/amounts.js';
-import type { History, Totals } from './cluster-model.js';
+import type { ClusterHistory, ClusterTotals } from './cluster-model.js';
 
 const SAMPLE_SECONDS = 5;
-const MOST_POINTS = 120;
+const MAX_POINTS = 120;
 const WINDOW_SECONDS = 300;
 
 interface CountSample {
@@ -31,7 +31,7 @@ const NO_SERIES: Readonly<Record<Series, readonly number[]>> = {
   offersPerSecond: [],
 };
 
-export class HistoryBook {
+export class HistoryRecorder {
   /** Counter samples, oldest first, at most one per second. Covers the last 5 minutes plus one earlier sample. */
   readonly #counts: CountSample[] = [];
   #series = NO_SERIES;
@@ -47,27 +47,27 @@ export class HistoryBook {
   }
 
   /** Appends a point to each series if one is due, and returns whether it did. Gaps are not backfilled. */
-  maybeSample(totals: Totals, now: number): boolean {
+  maybeSample(totals: ClusterTotals, now: number): boolean {
     const { total, allocated } = totals;
     if (this.#sampledAt !== undefined && now < this.#sampledAt + SAMPLE_SECONDS) return false;
     this.#sampledAt = Math.floor(now / SAMPLE_SECONDS) * SAMPLE_SECONDS;
     const { launchesPerSecond, offersPerSecond } = this.#rates(now);
     this.#series = {
-      cpus: grown(this.#series.cpus, part(allocated.cpus, total.cpus)),
-      mem_mb: grown(this.#series.mem_mb, part(allocated.mem_mb, total.mem_mb)),
-      disk_mb: grown(this.#series.disk_mb, part(allocated.disk_mb, total.disk_mb)),
-      gpus: grown(this.#series.gpus, part(allocated.gpus, total.gpus)),
-      launchesPerSecond: grown(this.#series.launchesPerSecond, launchesPerSecond),
-      offersPerSecond: grown(this.#series.offersPerSecond, offersPerSecond),
+      cpus: withPoint(this.#series.cpus, part(allocated.cpus, total.cpus)),
+      mem_mb: withPoint(this.#series.mem_mb, part(allocated.mem_mb, total.mem_mb)),
+      disk_mb: withPoint(this.#series.disk_mb, part(allocated.disk_mb, total.disk_mb)),
+      gpus: withPoint(this.#series.gpus, part(allocated.gpus, total.gpus)),
+      launchesPerSecond: withPoint(this.#series.launchesPerSecond, launchesPerSecond),
+      offersPerSecond: withPoint(this.#series.offersPerSecond, offersPerSecond),
     };
     return true;
   }
 
-  toHistory(now: number): History {
+  toHistory(now: number): ClusterHistory {
     return { ...this.#series, last5Minutes: this.#last5Minutes(now), now: this.#rates(now) };
   }
 
-  #last5Minutes(now: number): History['last5Minutes'] {
+  #last5Minutes(now: number): ClusterHistory['last5Minutes'] {
     const newest = this.#counts.at(-1);
     const base = this.#baseOf(now - WINDOW_SECONDS);
     const since = (name: 'finished' | 'failed' | 'lost' | 'accepted' | 'declined') =>
@@ -83,7 +83,7 @@ export class HistoryBook {
   }
 
   /** Returns rates over the last 5 s. The master sends only changed counters, so time without a sample is idle time. */
-  #rates(now: number): History['now'] {
+  #rates(now: number): ClusterHistory['now'] {
     const newest = this.#counts.at(-1);
     const base = this.#baseOf(now - SAMPLE_SECONDS);
     if (newest === undefined || base === undefined) return { launchesPerSecond: 0, offersPerSecond: 0 };
@@ -122,6 +122,6 @@ function part(of: number, whole: number): number {
   return whole > 0 ? of / whole : 0;
 }
 
-function grown(series: readonly number[], point: number): readonly number[] {
-  return [...series.slice(series.length >= MOST_POINTS ? 1 : 0), point];
+function withPoint(series: readonly number[], point: number): readonly number[] {
+  return [...series.slice(series.length >= MAX_POINTS ? 1 : 0), point];
 }

@@ -5,9 +5,9 @@
 import { fieldsOf } from '../facts/index.js';
 import type { AgentRow, FrameworkRow, OfferRow, RoleRow, TaskRow } from '../facts/rows.js';
 import { NameIndex } from './name-index.js';
-import { ProblemBook } from './problem-book.js';
+import { ProblemTracker } from './problem-book.js';
 import { RowTable } from './table.js';
-import { TotalsBook } from './totals.js';
+import { TotalsTracker } from './totals.js';
 
 export class ModelState {
   /** The master's clock at the last event or tick, Unix seconds. */
@@ -16,8 +16,8 @@ export class ModelState {
   generation = 0;
   readonly agentNames = new NameIndex();
   readonly frameworkNames = new NameIndex();
-  readonly totals = new TotalsBook();
-  readonly problems: ProblemBook;
+  readonly totals = new TotalsTracker();
+  readonly problems: ProblemTracker;
   readonly tables = {
     agents: new RowTable<AgentRow>(fieldsOf('agents'), this.clock),
     frameworks: new RowTable<FrameworkRow>(fieldsOf('frameworks'), this.clock),
@@ -27,7 +27,7 @@ export class ModelState {
   };
 
   constructor() {
-    this.problems = new ProblemBook(
+    this.problems = new ProblemTracker(
       {
         frameworkName: (id) => this.frameworkName(id),
         liveTasksOfAgent: (id) => this.agentNames.liveTasksOf(id),

@@ -2,7 +2,7 @@
  * Maps agent or framework IDs to names, and tracks the task and offer rows to refresh when a name changes. A name is
  * retained while any row refers to it, so a task still shows its host after its agent was removed. Pure.
  */
-interface Known {
+interface NameEntry {
   name: string;
   isPresent: boolean;
   readonly tasks: Set<string>;
@@ -14,7 +14,7 @@ interface Known {
 const NONE: ReadonlySet<string> = new Set();
 
 export class NameIndex {
-  readonly #known = new Map<string, Known>();
+  readonly #known = new Map<string, NameEntry>();
 
   /** Returns the name for `id`, or an empty string if it is unknown. */
   nameOf(id: string): string {
@@ -47,7 +47,7 @@ export class NameIndex {
     const known = this.#known.get(id);
     if (known === undefined) return;
     known.isPresent = false;
-    this.#maybeForget(id, known);
+    this.#deleteIfUnused(id, known);
   }
 
   addTask(id: string, key: string, isLive: boolean): void {
@@ -67,7 +67,7 @@ export class NameIndex {
     if (known === undefined) return;
     known.tasks.delete(key);
     if (wasLive) known.liveTasks--;
-    this.#maybeForget(id, known);
+    this.#deleteIfUnused(id, known);
   }
 
   addOffer(id: string, key: string): void {
@@ -78,10 +78,10 @@ export class NameIndex {
     const known = this.#known.get(id);
     if (known === undefined) return;
     known.offers.delete(key);
-    this.#maybeForget(id, known);
+    this.#deleteIfUnused(id, known);
   }
 
-  #ensure(id: string): Known {
+  #ensure(id: string): NameEntry {
     let known = this.#known.get(id);
     if (known === undefined) {
       known = { name: '', isPresent: false, tasks: new Set(), offers: new Set(), liveTasks: 0 };
@@ -90,7 +90,7 @@ export class NameIndex {
     return known;
   }
 
-  #maybeForget(id: string, known: Known): void {
+  #deleteIfUnused(id: string, known: NameEntry): void {
     if (!known.isPresent && known.tasks.size === 0 && known.offers.size === 0) this.#known.delete(id);
   }
 }

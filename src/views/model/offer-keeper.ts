@@ -1,12 +1,12 @@
 /** Maintains the offer rows and each framework's oldest offer. Re-evaluates an offer once it is held too long. Pure. */
 import type * as api from '../../wire/gen/mesoctl-api.js';
-import { judgeOffer } from '../facts/health.js';
+import { assessOfferHealth } from '../facts/health.js';
 import type { OfferRow } from '../facts/rows.js';
 import { DueQueue } from './due-queue.js';
 import type { ModelState } from './model-state.js';
 import { sameValue } from './same-value.js';
 
-export class OfferKeeper {
+export class OfferRowTracker {
   /** Offers ordered by the time at which they will have been held too long. */
   readonly #held = new DueQueue();
   /** Each framework's offers, ordered by creation time. */
@@ -58,7 +58,7 @@ export class OfferKeeper {
 
   /** Builds the current row for `offer`. Returns `old` if nothing changed. */
   #rowOf(offer: api.Offer, old: OfferRow | undefined): OfferRow {
-    const { severity, note } = judgeOffer(offer, this.state.clock.now);
+    const { severity, note } = assessOfferHealth(offer, this.state.clock.now);
     const frameworkName = this.state.frameworkName(offer.framework_id.value);
     const hostname = this.state.agentNames.nameOf(offer.agent_id.value);
     const isSame =
@@ -106,7 +106,7 @@ export class OfferKeeper {
     const frameworkId = offer.framework_id.value;
     this.state.totals.addOffer(key, offer.made_at);
     if (severity === 'bad') this.state.problems.join('held', frameworkId, key, offer.made_at);
-    const { dueAt } = judgeOffer(offer, this.state.clock.now);
+    const { dueAt } = assessOfferHealth(offer, this.state.clock.now);
     if (dueAt !== undefined) this.#held.set(key, dueAt);
     const ofFramework = this.#byFramework.get(frameworkId) ?? new DueQueue();
     this.#byFramework.set(frameworkId, ofFramework);

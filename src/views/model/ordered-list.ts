@@ -14,42 +14,42 @@
 import { assert } from '../../base/assert.js';
 
 /** An entry's position in the sort order: by `sort`, with the unique `key` as the tie-breaker. */
-export interface Place {
+export interface SortPosition {
   readonly sort: number | string;
   readonly key: string;
 }
 
-export interface Entry<T> extends Place {
+export interface OrderedEntry<T> extends SortPosition {
   readonly item: T;
   /** The entry's index within an unsorted chunk. Maintained by the list. */
   position: number;
 }
 
 interface Chunk<T> {
-  entries: Entry<T>[];
+  entries: OrderedEntry<T>[];
   /** Inclusive lower bound of the chunk's entries. Unused for the first chunk. */
-  low: Place | undefined;
+  low: SortPosition | undefined;
   isSorted: boolean;
 }
 
-export type Compare = (a: Place, b: Place) => number;
+export type Compare = (a: SortPosition, b: SortPosition) => number;
 
 const MAX_SORTED = 512;
 
-export function compareNumbers(a: Place, b: Place): number {
+export function compareNumbers(a: SortPosition, b: SortPosition): number {
   return (a.sort as number) - (b.sort as number) || compareKeys(a, b);
 }
 
-export function compareTexts(a: Place, b: Place): number {
+export function compareTexts(a: SortPosition, b: SortPosition): number {
   return a.sort < b.sort ? -1 : a.sort > b.sort ? 1 : compareKeys(a, b);
 }
 
 /** Compares strings in descending order. Ties are still broken by ascending key. */
-export function compareTextsDown(a: Place, b: Place): number {
+export function compareTextsDescending(a: SortPosition, b: SortPosition): number {
   return a.sort > b.sort ? -1 : a.sort < b.sort ? 1 : compareKeys(a, b);
 }
 
-function compareKeys(a: Place, b: Place): number {
+function compareKeys(a: SortPosition, b: SortPosition): number {
   return a.key < b.key ? -1 : a.key > b.key ? 1 : 0;
 }
 
@@ -63,7 +63,7 @@ export class OrderedList<T> {
   /** Takes ownership of `entries`, which may be in any order. */
   constructor(
     private readonly compare: Compare,
-    entries: Entry<T>[] = [],
+    entries: OrderedEntry<T>[] = [],
   ) {
     this.#chunks = [unsorted(entries, undefined)];
     this.#size = entries.length;
@@ -73,7 +73,7 @@ export class OrderedList<T> {
     return this.#size;
   }
 
-  insert(entry: Entry<T>): void {
+  insert(entry: OrderedEntry<T>): void {
     const index = this.#findChunk(entry);
     const chunk = this.#chunks[index] as Chunk<T>;
     if (chunk.isSorted) {
@@ -87,7 +87,7 @@ export class OrderedList<T> {
     this.#invalidate(index);
   }
 
-  remove(entry: Entry<T>): void {
+  remove(entry: OrderedEntry<T>): void {
     const index = this.#findChunk(entry);
     const chunk = this.#chunks[index] as Chunk<T>;
     const position = chunk.isSorted ? this.#findPosition(chunk, entry) : entry.position;
@@ -109,13 +109,13 @@ export class OrderedList<T> {
       const { entries } = this.#chunks[index] as Chunk<T>;
       const start = this.#starts[index] as number;
       const stop = Math.min(end, start + entries.length);
-      for (; next < stop; next++) items.push((entries[next - start] as Entry<T>).item);
+      for (; next < stop; next++) items.push((entries[next - start] as OrderedEntry<T>).item);
     }
     return items;
   }
 
   /** Returns the index of `entry`, which must be in the list. */
-  indexOf(entry: Entry<T>): number {
+  indexOf(entry: OrderedEntry<T>): number {
     let index = this.#findChunk(entry);
     while (!this.#refine(index)) index = this.#findChunk(entry);
     this.#validateStarts();
@@ -123,29 +123,29 @@ export class OrderedList<T> {
   }
 
   /** Yields all entries in unspecified order. */
-  *all(): Generator<Entry<T>> {
+  *all(): Generator<OrderedEntry<T>> {
     for (const chunk of this.#chunks) yield* chunk.entries;
   }
 
-  /** Returns the index of the last chunk whose `low` is at or before `place`. */
-  #findChunk(place: Place): number {
+  /** Returns the index of the last chunk whose `low` is at or before `target`. */
+  #findChunk(target: SortPosition): number {
     let low = 0;
     let high = this.#chunks.length - 1;
     while (low < high) {
       const middle = (low + high + 1) >> 1;
-      if (this.compare((this.#chunks[middle] as Chunk<T>).low as Place, place) <= 0) low = middle;
+      if (this.compare((this.#chunks[middle] as Chunk<T>).low as SortPosition, target) <= 0) low = middle;
       else high = middle - 1;
     }
     return low;
   }
 
-  /** Binary-searches a sorted chunk for the first entry at or after `place`. */
-  #findPosition({ entries }: Chunk<T>, place: Place): number {
+  /** Binary-searches a sorted chunk for the first entry at or after `target`. */
+  #findPosition({ entries }: Chunk<T>, target: SortPosition): number {
     let low = 0;
     let high = entries.length;
     while (low < high) {
       const middle = (low + high) >> 1;
-      if (this.compare(entries[middle] as Entry<T>, place) < 0) low = middle + 1;
+      if (this.compare(entries[middle] as OrderedEntry<T>, target) < 0) low = middle + 1;
       else high = middle;
     }
     return low;
@@ -175,7 +175,7 @@ export class OrderedList<T> {
     const chunk = this.#chunks[index] as Chunk<T>;
     if (chunk.isSorted) return true;
     if (chunk.entries.length > MAX_SORTED) {
-      this.#part(index, chunk);
+      this.#partition(index, chunk);
       return false;
     }
     chunk.entries.sort(this.compare);
@@ -184,26 +184,26 @@ export class OrderedList<T> {
   }
 
   /** Splits a chunk in two: the entries before a pivot, and the pivot with the remaining entries. */
-  #part(index: number, chunk: Chunk<T>): void {
-    const pivot = this.#middlingOf(chunk.entries);
-    const before: Entry<T>[] = [];
-    const after: Entry<T>[] = [];
+  #partition(index: number, chunk: Chunk<T>): void {
+    const pivot = this.#choosePivot(chunk.entries);
+    const before: OrderedEntry<T>[] = [];
+    const after: OrderedEntry<T>[] = [];
     for (const entry of chunk.entries) (this.compare(entry, pivot) < 0 ? before : after).push(entry);
-    this.#chunks.splice(index, 1, unsorted(before, chunk.low), unsorted(after, placeOf(pivot)));
+    this.#chunks.splice(index, 1, unsorted(before, chunk.low), unsorted(after, sortPositionOf(pivot)));
     this.#invalidate(index);
   }
 
   /** Returns the median of nine samples. It is never the minimum, so both partitions are non-empty. */
-  #middlingOf(entries: readonly Entry<T>[]): Entry<T> {
-    const samples: Entry<T>[] = [];
-    for (let i = 0; i < 9; i++) samples.push(entries[Math.floor(((entries.length - 1) * i) / 8)] as Entry<T>);
-    return samples.sort(this.compare)[4] as Entry<T>;
+  #choosePivot(entries: readonly OrderedEntry<T>[]): OrderedEntry<T> {
+    const samples: OrderedEntry<T>[] = [];
+    for (let i = 0; i < 9; i++) samples.push(entries[Math.floor(((entries.length - 1) * i) / 8)] as OrderedEntry<T>);
+    return samples.sort(this.compare)[4] as OrderedEntry<T>;
   }
 
   #halve(index: number): void {
     const chunk = this.#chunks[index] as Chunk<T>;
     const entries = chunk.entries.splice(chunk.entries.length >> 1);
-    this.#chunks.splice(index + 1, 0, { entries, low: placeOf(entries[0] as Entry<T>), isSorted: true });
+    this.#chunks.splice(index + 1, 0, { entries, low: sortPositionOf(entries[0] as OrderedEntry<T>), isSorted: true });
   }
 
   /** Removes an empty chunk, or merges a small sorted chunk into its predecessor. */
@@ -233,18 +233,18 @@ export class OrderedList<T> {
   }
 }
 
-function unsorted<T>(entries: Entry<T>[], low: Place | undefined): Chunk<T> {
-  for (let position = 0; position < entries.length; position++) (entries[position] as Entry<T>).position = position;
+function unsorted<T>(entries: OrderedEntry<T>[], low: SortPosition | undefined): Chunk<T> {
+  for (let position = 0; position < entries.length; position++) (entries[position] as OrderedEntry<T>).position = position;
   return { entries, low, isSorted: false };
 }
 
 /** Copies an entry's sort position. Holding the entry itself would keep a removed row in memory. */
-function placeOf({ sort, key }: Place): Place {
+function sortPositionOf({ sort, key }: SortPosition): SortPosition {
   return { sort, key };
 }
 
-function swapRemove<T>(entries: Entry<T>[], position: number): void {
-  const last = entries.pop() as Entry<T>;
+function swapRemove<T>(entries: OrderedEntry<T>[], position: number): void {
+  const last = entries.pop() as OrderedEntry<T>;
   if (position === entries.length) return;
   entries[position] = last;
   last.position = position;

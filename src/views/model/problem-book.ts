@@ -7,8 +7,8 @@ import { formatAge, formatCounted } from '../../base/text/format.js';
 import type { AgentRow, FrameworkRow, ProblemList, RoleRow, Severity, TableName, TaskRow } from '../facts/rows.js';
 import { sanitize } from '../text/width.js';
 import { DueQueue } from './due-queue.js';
-import { compareNumbers, type Entry, OrderedList } from './ordered-list.js';
-import { RecentCount } from './recent-count.js';
+import { compareNumbers, type OrderedEntry, OrderedList } from './ordered-list.js';
+import { SlidingWindowCounter } from './recent-count.js';
 import type { MasterClock } from './table.js';
 
 interface Line {
@@ -25,11 +25,11 @@ type GroupKind = 'not-started' | 'unhealthy' | 'held';
 interface FailureGroup {
   readonly frameworkId: string;
   readonly cause: string;
-  readonly recent: RecentCount;
+  readonly recent: SlidingWindowCounter;
   newest: TaskRow;
 }
 
-export interface ProblemNames {
+export interface ProblemLookups {
   frameworkName(frameworkId: string): string;
   liveTasksOfAgent(agentId: string): number;
   liveTasksOfFramework(frameworkId: string): number;
@@ -37,16 +37,16 @@ export interface ProblemNames {
 
 export const FAILURE_WINDOW_SECONDS = 300;
 /** Maximum number of (framework, cause) groups. Further failures are grouped by framework only. */
-const MOST_FAILURE_GROUPS = 500;
+const MAX_FAILURE_GROUPS = 500;
 
-export class ProblemBook {
+export class ProblemTracker {
   readonly #lines = new OrderedList<Line>(compareNumbers);
-  readonly #entries = new Map<string, Entry<Line>>();
+  readonly #entries = new Map<string, OrderedEntry<Line>>();
   readonly #groups = new Map<string, DueQueue>();
   readonly #failures = new Map<string, FailureGroup>();
 
   constructor(
-    private readonly names: ProblemNames,
+    private readonly names: ProblemLookups,
     private readonly clock: MasterClock,
   ) {}
 
@@ -120,7 +120,7 @@ export class ProblemBook {
   tick(): boolean {
     let changed = false;
     for (const [id, group] of this.#failures) {
-      if (!group.recent.forgetUntil(this.clock.now - FAILURE_WINDOW_SECONDS)) continue;
+      if (!group.recent.expireUntil(this.clock.now - FAILURE_WINDOW_SECONDS)) continue;
       changed = true;
       if (group.recent.count > 0) continue;
       this.#failures.delete(id);
@@ -161,12 +161,12 @@ export class ProblemBook {
 
   #failureGroupOf(frameworkId: string, row: TaskRow): FailureGroup {
     const own = failureId(frameworkId, row.note);
-    const isFull = !this.#failures.has(own) && this.#failures.size >= MOST_FAILURE_GROUPS;
+    const isFull = !this.#failures.has(own) && this.#failures.size >= MAX_FAILURE_GROUPS;
     const cause = isFull ? '' : row.note;
     const id = failureId(frameworkId, cause);
     let group = this.#failures.get(id);
     if (group === undefined) {
-      group = { frameworkId, cause, recent: new RecentCount(), newest: row };
+      group = { frameworkId, cause, recent: new SlidingWindowCounter(), newest: row };
       this.#failures.set(id, group);
     }
     return group;
@@ -189,7 +189,7 @@ export class ProblemBook {
 
   #set(id: string, line: Line): void {
     this.#delete(id);
-    const entry = { sort: gravityOf(line) * 1e11 - line.since, key: id, item: line, position: 0 };
+    const entry = { sort: problemRank(line) * 1e11 - line.since, key: id, item: line, position: 0 };
     this.#entries.set(id, entry);
     this.#lines.insert(entry);
   }
@@ -206,7 +206,7 @@ export class ProblemBook {
  * Returns a problem's sort rank, where 0 comes first. Problems that affect many tasks precede those of single tasks and
  * offers, which are common. Problems with severity `waiting` come last.
  */
-function gravityOf({ severity, table }: Line): number {
+function problemRank({ severity, table }: Line): number {
   const isOne = table === 'tasks' || table === 'offers';
   return (severity === 'waiting' ? 2 : 0) + (isOne ? 1 : 0);
 }

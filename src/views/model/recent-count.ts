@@ -7,7 +7,7 @@ interface Bucket {
 
 const BUCKET_SECONDS = 10;
 
-export class RecentCount {
+export class SlidingWindowCounter {
   /** The non-empty buckets, oldest first. */
   readonly #buckets: Bucket[] = [];
   #count = 0;
@@ -27,7 +27,7 @@ export class RecentCount {
   }
 
   /** Drops buckets that ended at or before `time`; returns whether there were any. */
-  forgetUntil(time: number): boolean {
+  expireUntil(time: number): boolean {
     const before = this.#count;
     while (this.#buckets[0] !== undefined && this.#buckets[0].from + BUCKET_SECONDS <= time)
       this.#count -= (this.#buckets.shift() as Bucket).count;

@@ -3,7 +3,7 @@
  * not report. Also tracks the worst severity of each role tree, so that a tree sorts as a unit. Pure.
  */
 import type * as api from '../../wire/gen/mesoctl-api.js';
-import { isBelowGuarantee, isOverLimit, judgeRole, SEVERITIES } from '../facts/health.js';
+import { isBelowGuarantee, isOverLimit, assessRoleHealth, SEVERITIES } from '../facts/health.js';
 import type { RoleRow, Severity } from '../facts/rows.js';
 import { DueQueue } from './due-queue.js';
 import type { ModelState } from './model-state.js';
@@ -15,7 +15,7 @@ interface Tree {
   readonly severities: Tally<Severity>;
 }
 
-export class RoleKeeper {
+export class RoleRowTracker {
   readonly #trees = new Map<string, Tree>();
   readonly #belowSince = new Map<string, number>();
   readonly #overSince = new Map<string, number>();
@@ -63,7 +63,7 @@ export class RoleKeeper {
   #set(role: api.Role, old: RoleRow | undefined): void {
     const key = role.name;
     const { tables, clock, generation, problems } = this.state;
-    const { severity, note, dueAt } = judgeRole(role, this.#belowSince.get(key), clock.now);
+    const { severity, note, dueAt } = assessRoleHealth(role, this.#belowSince.get(key), clock.now);
     if (dueAt === undefined) this.#starving.delete(key);
     else this.#starving.set(key, dueAt);
     const isSame = old?.role === role && old.severity === severity && old.note === note;

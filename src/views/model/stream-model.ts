@@ -8,62 +8,62 @@ import type * as api from '../../wire/gen/mesoctl-api.js';
 import { clusterNameFor } from '../facts/cluster-name.js';
 import { mergeProblems, NO_PROBLEMS } from '../facts/problems.js';
 import { type EventRow, type ProblemList, taskKeyOf } from '../facts/rows.js';
-import { sightOf } from '../facts/sight.js';
-import { AgentKeeper } from './agent-keeper.js';
-import type { ClusterFacts, ClusterModel, Connection, History, Totals } from './cluster-model.js';
+import { visibilityLabel } from '../facts/sight.js';
+import { AgentRowTracker } from './agent-keeper.js';
+import type { ClusterSummary, ClusterModel, ModelConnectionState, ClusterHistory, ClusterTotals } from './cluster-model.js';
 import { EventLog } from './event-log.js';
-import { leaderOf, wordEvent } from './event-words.js';
-import { FrameworkKeeper } from './framework-keeper.js';
-import { HistoryBook } from './history.js';
+import { formatLeaderAddress, formatEventLines } from './event-words.js';
+import { FrameworkRowTracker } from './framework-keeper.js';
+import { HistoryRecorder } from './history.js';
 import { ModelState } from './model-state.js';
 import type { NameIndex } from './name-index.js';
-import { OfferKeeper } from './offer-keeper.js';
-import { RoleKeeper } from './role-keeper.js';
-import { MOST_COMPLETED, TaskKeeper } from './task-keeper.js';
+import { OfferRowTracker } from './offer-keeper.js';
+import { RoleRowTracker } from './role-keeper.js';
+import { MAX_COMPLETED_TASKS, TaskRowTracker } from './task-keeper.js';
 
 /** Largest drop in clock offset that is ignored as delivery delay. A larger drop is applied as a clock adjustment. */
-const MOST_DELAY_SECONDS = 5;
+const MAX_DELAY_SECONDS = 5;
 /** Limit on completed tasks while a snapshot loads. It is higher because old and new rows coexist until then. */
-const MOST_COMPLETED_IN_SYNC = 3 * MOST_COMPLETED;
+const MAX_COMPLETED_WHILE_SYNCING = 3 * MAX_COMPLETED_TASKS;
 
 export class StreamModel implements ClusterModel {
   #version = 0;
-  #connection: Connection = { kind: 'connecting' };
+  #connection: ModelConnectionState = { kind: 'connecting' };
   #hasSnapshot = false;
-  #cluster: ClusterFacts = { name: '', info: undefined, leader: '', term: 0, sight: '' };
-  #totals: { readonly version: number; readonly value: Totals } | undefined;
-  #history: { readonly version: number; readonly value: History } | undefined;
+  #cluster: ClusterSummary = { name: '', info: undefined, leader: '', term: 0, sight: '' };
+  #totals: { readonly version: number; readonly value: ClusterTotals } | undefined;
+  #history: { readonly version: number; readonly value: ClusterHistory } | undefined;
   /** Master time minus local time, in seconds. */
   #offset: number | undefined;
   #staleSinceUnixMs: number | undefined;
   #serviceProblems = NO_PROBLEMS;
   readonly #state = new ModelState();
   readonly #log = new EventLog();
-  readonly #historyBook = new HistoryBook();
-  readonly #tasks: TaskKeeper;
-  readonly #offers: OfferKeeper;
-  readonly #agents: AgentKeeper;
-  readonly #frameworks: FrameworkKeeper;
-  readonly #roles: RoleKeeper;
+  readonly #historyRecorder = new HistoryRecorder();
+  readonly #tasks: TaskRowTracker;
+  readonly #offers: OfferRowTracker;
+  readonly #agents: AgentRowTracker;
+  readonly #frameworks: FrameworkRowTracker;
+  readonly #roles: RoleRowTracker;
 
   constructor(private readonly knownAs?: string) {
     const state = this.#state;
-    this.#tasks = new TaskKeeper(state);
-    this.#offers = new OfferKeeper(state, (id) => this.#frameworks.refreshOldest(id));
-    this.#agents = new AgentKeeper(state, (id) => this.#refresh(state.agentNames, id));
-    this.#frameworks = new FrameworkKeeper({
+    this.#tasks = new TaskRowTracker(state);
+    this.#offers = new OfferRowTracker(state, (id) => this.#frameworks.refreshOldest(id));
+    this.#agents = new AgentRowTracker(state, (id) => this.#refresh(state.agentNames, id));
+    this.#frameworks = new FrameworkRowTracker({
       state,
       onNameChanged: (id) => this.#refresh(state.frameworkNames, id),
       oldestOfferOf: (id) => this.#offers.oldestOf(id),
     });
-    this.#roles = new RoleKeeper(state);
+    this.#roles = new RoleRowTracker(state);
   }
 
   get version(): number {
     return this.#version;
   }
 
-  get connection(): Connection {
+  get connection(): ModelConnectionState {
     return this.#connection;
   }
 
@@ -71,7 +71,7 @@ export class StreamModel implements ClusterModel {
     return this.#hasSnapshot;
   }
 
-  get cluster(): ClusterFacts {
+  get cluster(): ClusterSummary {
     return this.#cluster;
   }
 
@@ -83,7 +83,7 @@ export class StreamModel implements ClusterModel {
     return this.#log.rows;
   }
 
-  get totals(): Totals {
+  get totals(): ClusterTotals {
     if (this.#totals?.version !== this.#version) {
       const { totals, tables } = this.#state;
       const value = totals.toTotals((key) => tables.offers.get(key), tables.roles.size);
@@ -92,9 +92,9 @@ export class StreamModel implements ClusterModel {
     return this.#totals.value;
   }
 
-  get history(): History {
+  get history(): ClusterHistory {
     if (this.#history?.version !== this.#version)
-      this.#history = { version: this.#version, value: this.#historyBook.toHistory(this.#state.clock.now) };
+      this.#history = { version: this.#version, value: this.#historyRecorder.toHistory(this.#state.clock.now) };
     return this.#history.value;
   }
 
@@ -115,8 +115,8 @@ export class StreamModel implements ClusterModel {
     this.#followClock(event, nowUnixMs);
     // Offer events are not logged individually; they appear only as rates.
     if (event.type !== 'OFFERS_MADE' && event.type !== 'OFFERS_ENDED')
-      for (const line of wordEvent(this, event, this.#log.wantsRoutine)) this.#log.add(line);
-    this.#take(event, nowUnixMs);
+      for (const line of formatEventLines(this, event, this.#log.wantsRoutine)) this.#log.add(line);
+    this.#dispatch(event, nowUnixMs);
     if (this.#connection.kind === 'live') this.#connection = { kind: 'live', lastEventUnixMs: nowUnixMs };
     if (event.type !== 'HEARTBEAT') this.#version++;
   }
@@ -146,7 +146,7 @@ export class StreamModel implements ClusterModel {
     for (const table of Object.values(tables)) changed = table.tick() || changed;
     // The history records only observed values, so take no samples while disconnected.
     if (this.#connection.kind === 'live') {
-      changed = this.#historyBook.maybeSample(this.totals, clock.now) || changed;
+      changed = this.#historyRecorder.maybeSample(this.totals, clock.now) || changed;
       this.#history = undefined;
     }
     if (changed) this.#version++;
@@ -156,12 +156,12 @@ export class StreamModel implements ClusterModel {
     const offset = time - nowUnixMs / 1000;
     const known = this.#offset;
     const isNew = type === 'SUBSCRIBED' || known === undefined;
-    if (isNew || offset > known || offset < known - MOST_DELAY_SECONDS) this.#offset = offset;
+    if (isNew || offset > known || offset < known - MAX_DELAY_SECONDS) this.#offset = offset;
     this.#state.clock.now = this.masterTime(nowUnixMs);
   }
 
   /** Dispatches an event by type. Ignores types added by newer masters. */
-  #take(event: api.Event, nowUnixMs: number): void {
+  #dispatch(event: api.Event, nowUnixMs: number): void {
     switch (event.type) {
       case 'SUBSCRIBED':
         this.#onSubscribed(event, nowUnixMs);
@@ -179,7 +179,7 @@ export class StreamModel implements ClusterModel {
         if (event.agent_removed !== undefined) this.#agents.remove(event.agent_removed.agent_id.value);
         break;
       case 'AGENTS_USED':
-        for (const usage of event.agents_used ?? []) this.#agents.use(usage);
+        for (const usage of event.agents_used ?? []) this.#agents.updateUsage(usage);
         break;
       case 'FRAMEWORKS_UPDATED':
         for (const framework of event.frameworks_updated?.frameworks ?? []) this.#frameworks.put(framework);
@@ -188,7 +188,7 @@ export class StreamModel implements ClusterModel {
         if (event.framework_removed !== undefined) this.#frameworks.remove(event.framework_removed.framework_id.value);
         break;
       case 'FRAMEWORKS_USED':
-        for (const usage of event.frameworks_used ?? []) this.#frameworks.use(usage);
+        for (const usage of event.frameworks_used ?? []) this.#frameworks.updateUsage(usage);
         break;
       case 'TASKS_UPDATED':
         this.#putTasks(event.tasks_updated ?? []);
@@ -208,7 +208,7 @@ export class StreamModel implements ClusterModel {
         for (const name of event.roles_updated?.removed ?? []) this.#roles.remove(name);
         break;
       case 'COUNTED':
-        if (event.counted !== undefined) this.#historyBook.onCounts(event.counted, event.time);
+        if (event.counted !== undefined) this.#historyRecorder.onCounts(event.counted, event.time);
         break;
       case 'HEARTBEAT':
       case 'UNKNOWN':
@@ -223,9 +223,9 @@ export class StreamModel implements ClusterModel {
     this.#cluster = {
       name: clusterNameFor(this.knownAs, info.cluster_name ?? '') || info.cluster_id.slice(0, 8),
       info,
-      leader: leaderOf(info),
+      leader: formatLeaderAddress(info),
       term: Number(info.term),
-      sight: sightOf(subscribed),
+      sight: visibilityLabel(subscribed),
     };
     this.#connection = { kind: 'syncing', received: 0, expected: tasks ?? 0, sinceUnixMs: nowUnixMs };
   }
@@ -237,19 +237,19 @@ export class StreamModel implements ClusterModel {
     this.#putTasks(tasks);
     for (const offer of offers) this.#offers.put(offer);
     for (const role of roles) this.#roles.put(role);
-    if (counts !== undefined) this.#historyBook.onCounts(counts, time);
+    if (counts !== undefined) this.#historyRecorder.onCounts(counts, time);
     if (this.#connection.kind === 'syncing')
       this.#connection = { ...this.#connection, received: this.#connection.received + tasks.length };
   }
 
   #onSnapshotEnd(nowUnixMs: number): void {
     const { tables, generation } = this.#state;
-    for (const key of tables.offers.notOf(generation)) this.#offers.remove(key);
-    for (const key of tables.tasks.notOf(generation)) this.#tasks.remove(key);
-    for (const key of tables.agents.notOf(generation)) this.#agents.remove(key);
-    for (const key of tables.frameworks.notOf(generation)) this.#frameworks.remove(key);
-    for (const key of tables.roles.notOf(generation)) this.#roles.remove(key);
-    this.#tasks.bound(MOST_COMPLETED);
+    for (const key of tables.offers.staleKeys(generation)) this.#offers.remove(key);
+    for (const key of tables.tasks.staleKeys(generation)) this.#tasks.remove(key);
+    for (const key of tables.agents.staleKeys(generation)) this.#agents.remove(key);
+    for (const key of tables.frameworks.staleKeys(generation)) this.#frameworks.remove(key);
+    for (const key of tables.roles.staleKeys(generation)) this.#roles.remove(key);
+    this.#tasks.bound(MAX_COMPLETED_TASKS);
     this.#staleSinceUnixMs = undefined;
     this.#hasSnapshot = true;
     this.#connection = { kind: 'live', lastEventUnixMs: nowUnixMs };
@@ -257,7 +257,7 @@ export class StreamModel implements ClusterModel {
 
   #putTasks(tasks: readonly api.Task[]): void {
     for (const task of tasks) this.#tasks.put(task);
-    this.#tasks.bound(this.#connection.kind === 'syncing' ? MOST_COMPLETED_IN_SYNC : MOST_COMPLETED);
+    this.#tasks.bound(this.#connection.kind === 'syncing' ? MAX_COMPLETED_WHILE_SYNCING : MAX_COMPLETED_TASKS);
   }
 
   /** Refreshes the task and offer rows that show the name of `id`. */

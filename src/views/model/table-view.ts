@@ -5,52 +5,52 @@
  */
 import { type Field, findField } from '../facts/field.js';
 import { naturalKey } from '../facts/natural-key.js';
-import type { Order, SortedView, ViewOptions } from './cluster-model.js';
+import type { SortOrder, SortedView, ViewOptions } from './cluster-model.js';
 import { DueQueue } from './due-queue.js';
 import { type Filter, parseFilter } from './filter.js';
 import {
   type Compare,
   compareNumbers,
   compareTexts,
-  compareTextsDown,
-  type Entry,
+  compareTextsDescending,
+  type OrderedEntry,
   OrderedList,
 } from './ordered-list.js';
-import type { AnyRow, MasterClock, Slot } from './table.js';
+import type { AnyRow, MasterClock, RowSlot } from './table.js';
 
 export interface TableViewOptions<R extends AnyRow> {
   readonly columns: readonly Field<R>[];
   readonly clock: MasterClock;
-  readonly slots: ReadonlyMap<string, Slot<R>>;
+  readonly slots: ReadonlyMap<string, RowSlot<R>>;
   /** This view's index into each slot's array of entries. */
   readonly index: number;
   readonly options: ViewOptions;
   readonly onClose: () => void;
 }
 
-const PROBLEMS_FIRST: Order = { column: 'problem', descending: false };
+const PROBLEMS_FIRST: SortOrder = { column: 'problem', descending: false };
 /** Sort key that puts missing text values last. */
 const LAST_TEXT = '\uffff';
 /** Maximum size of the sort key cache. A column with more distinct values gains little from caching. */
-const MOST_KEYS = 16_384;
+const MAX_CACHED_KEYS = 16_384;
 
 export class TableView<R extends AnyRow> implements SortedView<R> {
   readonly #columns: readonly Field<R>[];
   readonly #clock: MasterClock;
-  readonly #slots: ReadonlyMap<string, Slot<R>>;
+  readonly #slots: ReadonlyMap<string, RowSlot<R>>;
   readonly #index: number;
   readonly #onClose: () => void;
   #version = 1;
-  #order: Order;
+  #order: SortOrder;
   #sortColumn: Field<R>;
   #isText = false;
   #filterText: string;
   #filter: Filter<R>;
-  #list: OrderedList<Slot<R>>;
+  #list: OrderedList<RowSlot<R>>;
   /** Rows ordered by the next time at which they enter or leave a time-based filter. */
-  readonly #turns = new DueQueue();
+  readonly #rechecks = new DueQueue();
   readonly #naturalKeys = new Map<string, string>();
-  #shown: { readonly version: number; readonly from: number; readonly count: number; readonly rows: R[] } | undefined;
+  #cachedWindow: { readonly version: number; readonly from: number; readonly count: number; readonly rows: R[] } | undefined;
   #isOpen = true;
 
   constructor(options: TableViewOptions<R>) {
@@ -74,7 +74,7 @@ export class TableView<R extends AnyRow> implements SortedView<R> {
     return this.#list.size;
   }
 
-  get order(): Order {
+  get order(): SortOrder {
     return this.#order;
   }
 
@@ -87,10 +87,10 @@ export class TableView<R extends AnyRow> implements SortedView<R> {
   }
 
   window(from: number, count: number): readonly R[] {
-    const shown = this.#shown;
+    const shown = this.#cachedWindow;
     if (shown?.version === this.#version && shown.from === from && shown.count === count) return shown.rows;
     const rows = this.#list.window(from, count).map((slot) => slot.row);
-    this.#shown = { version: this.#version, from, count, rows };
+    this.#cachedWindow = { version: this.#version, from, count, rows };
     return rows;
   }
 
@@ -99,7 +99,7 @@ export class TableView<R extends AnyRow> implements SortedView<R> {
     return entry === undefined ? -1 : this.#list.indexOf(entry);
   }
 
-  setOrder(order: Order): void {
+  setOrder(order: SortOrder): void {
     if (!this.#isOpen || (order.column === this.#order.column && order.descending === this.#order.descending)) return;
     this.#order = order;
     this.#sortColumn = this.#columnOf(order);
@@ -123,21 +123,21 @@ export class TableView<R extends AnyRow> implements SortedView<R> {
   }
 
   /** Handles an inserted or replaced row. */
-  onPut(slot: Slot<R>): void {
+  onPut(slot: RowSlot<R>): void {
     const { now } = this.#clock;
-    const fits = this.#fits(slot, now);
-    if (this.#filter.isTimed) this.#awaitTurn(slot, now);
+    const fits = this.#matches(slot, now);
+    if (this.#filter.isTimed) this.#scheduleRecheck(slot, now);
     const entry = slot.entryIn(this.#index);
     if (entry === undefined) {
       if (fits) this.#insert(slot);
-    } else if (!fits) this.#take(slot, entry);
+    } else if (!fits) this.#remove(slot, entry);
     else this.#update(slot, entry);
   }
 
-  onRemove(slot: Slot<R>): void {
-    if (this.#filter.isTimed) this.#turns.delete(slot.key);
+  onRemove(slot: RowSlot<R>): void {
+    if (this.#filter.isTimed) this.#rechecks.delete(slot.key);
     const entry = slot.entryIn(this.#index);
-    if (entry !== undefined) this.#take(slot, entry);
+    if (entry !== undefined) this.#remove(slot, entry);
   }
 
   /** Re-evaluates a time-based filter for the rows that are due. Returns whether any row entered or left the view. */
@@ -145,36 +145,36 @@ export class TableView<R extends AnyRow> implements SortedView<R> {
     if (!this.#filter.isTimed) return false;
     const { now } = this.#clock;
     const before = this.#version;
-    for (let key = this.#turns.popDue(now); key !== undefined; key = this.#turns.popDue(now)) {
+    for (let key = this.#rechecks.popDue(now); key !== undefined; key = this.#rechecks.popDue(now)) {
       const slot = this.#slots.get(key);
       if (slot === undefined) continue;
-      const fits = this.#fits(slot, now);
+      const fits = this.#matches(slot, now);
       const entry = slot.entryIn(this.#index);
       if (fits && entry === undefined) this.#insert(slot);
-      if (!fits && entry !== undefined) this.#take(slot, entry);
-      this.#awaitTurn(slot, now);
+      if (!fits && entry !== undefined) this.#remove(slot, entry);
+      this.#scheduleRecheck(slot, now);
     }
     return this.#version !== before;
   }
 
-  #fits(slot: Slot<R>, now: number): boolean {
+  #matches(slot: RowSlot<R>, now: number): boolean {
     return this.#filter.isEmpty || this.#filter.matches(slot.row, () => slot.searchText(this.#columns), now);
   }
 
-  #insert(slot: Slot<R>): void {
+  #insert(slot: RowSlot<R>): void {
     const entry = this.#entryOf(slot);
     slot.setEntry(this.#index, entry);
     this.#list.insert(entry);
     this.#version++;
   }
 
-  #take(slot: Slot<R>, entry: Entry<Slot<R>>): void {
+  #remove(slot: RowSlot<R>, entry: OrderedEntry<RowSlot<R>>): void {
     this.#list.remove(entry);
     slot.setEntry(this.#index, undefined);
     this.#version++;
   }
 
-  #update(slot: Slot<R>, entry: Entry<Slot<R>>): void {
+  #update(slot: RowSlot<R>, entry: OrderedEntry<RowSlot<R>>): void {
     this.#version++;
     if (this.#sortOf(slot.row) === entry.sort) return;
     this.#list.remove(entry);
@@ -188,30 +188,30 @@ export class TableView<R extends AnyRow> implements SortedView<R> {
     this.#version++;
   }
 
-  #rebuilt(): OrderedList<Slot<R>> {
+  #rebuilt(): OrderedList<RowSlot<R>> {
     const { now } = this.#clock;
     const filter = this.#filter;
-    const entries: Entry<Slot<R>>[] = [];
+    const entries: OrderedEntry<RowSlot<R>>[] = [];
     this.#isText = this.#sortColumn.kind === 'text' || this.#sortColumn.sortValue !== undefined;
-    this.#turns.clear();
+    this.#rechecks.clear();
     this.#naturalKeys.clear();
     for (const slot of this.#slots.values()) {
-      const fits = this.#fits(slot, now);
+      const fits = this.#matches(slot, now);
       const entry = fits ? this.#entryOf(slot) : undefined;
       if (entry !== undefined) entries.push(entry);
       slot.setEntry(this.#index, entry);
-      if (filter.isTimed) this.#awaitTurn(slot, now);
+      if (filter.isTimed) this.#scheduleRecheck(slot, now);
     }
     return new OrderedList(this.#compare(), entries);
   }
 
-  #awaitTurn(slot: Slot<R>, now: number): void {
+  #scheduleRecheck(slot: RowSlot<R>, now: number): void {
     const at = this.#filter.turnsAt(slot.row, now);
-    if (at === Number.POSITIVE_INFINITY) this.#turns.delete(slot.key);
-    else this.#turns.set(slot.key, at);
+    if (at === Number.POSITIVE_INFINITY) this.#rechecks.delete(slot.key);
+    else this.#rechecks.set(slot.key, at);
   }
 
-  #entryOf(slot: Slot<R>): Entry<Slot<R>> {
+  #entryOf(slot: RowSlot<R>): OrderedEntry<RowSlot<R>> {
     return { sort: this.#sortOf(slot.row), key: slot.key, item: slot, position: 0 };
   }
 
@@ -220,17 +220,17 @@ export class TableView<R extends AnyRow> implements SortedView<R> {
     const known = this.#naturalKeys.get(text);
     if (known !== undefined) return known;
     const key = naturalKey(text);
-    if (this.#naturalKeys.size < MOST_KEYS) this.#naturalKeys.set(text, key);
+    if (this.#naturalKeys.size < MAX_CACHED_KEYS) this.#naturalKeys.set(text, key);
     return key;
   }
 
-  #columnOf(order: Order): Field<R> {
+  #columnOf(order: SortOrder): Field<R> {
     return findField(this.#columns, order.column) ?? (this.#columns[0] as Field<R>);
   }
 
   #compare(): Compare {
     if (!this.#isText) return compareNumbers;
-    return this.#order.descending ? compareTextsDown : compareTexts;
+    return this.#order.descending ? compareTextsDescending : compareTexts;
   }
 
   /** Returns a row's sort value. For descending order, numbers are negated here; strings use a reversed comparator. */

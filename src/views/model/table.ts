@@ -1,11 +1,11 @@
 /**
  * One table of the model: immutable rows by key, and the views that are open on it. Changes reach the views one row at
- * a time. Only opening a view and `notOf`, at the end of a snapshot, scan all rows. Pure.
+ * a time. Only opening a view and `staleKeys`, at the end of a snapshot, scan all rows. Pure.
  */
 import { type Field, searchTextOf } from '../facts/field.js';
 import type { Severity } from '../facts/rows.js';
 import type { SortedView, Table, ViewOptions } from './cluster-model.js';
-import type { Entry } from './ordered-list.js';
+import type { OrderedEntry } from './ordered-list.js';
 import { TableView } from './table-view.js';
 
 export interface AnyRow {
@@ -15,11 +15,11 @@ export interface AnyRow {
 }
 
 /** A table's storage for one key: the current row and the data cached for it. */
-export class Slot<R extends AnyRow> {
+export class RowSlot<R extends AnyRow> {
   /** The stream generation that last reported this row. */
   generation: number;
   /** The row's entry in each open view; undefined where it is filtered out. Sized exactly, as every row has one. */
-  #entries: (Entry<Slot<R>> | undefined)[] = NO_ENTRIES;
+  #entries: (OrderedEntry<RowSlot<R>> | undefined)[] = NO_ENTRIES;
   #searchText: string | undefined;
 
   constructor(
@@ -38,11 +38,11 @@ export class Slot<R extends AnyRow> {
     this.#searchText = undefined;
   }
 
-  entryIn(view: number): Entry<Slot<R>> | undefined {
+  entryIn(view: number): OrderedEntry<RowSlot<R>> | undefined {
     return this.#entries[view];
   }
 
-  setEntry(view: number, entry: Entry<Slot<R>> | undefined): void {
+  setEntry(view: number, entry: OrderedEntry<RowSlot<R>> | undefined): void {
     if (view < this.#entries.length) this.#entries[view] = entry;
     else if (entry !== undefined) {
       const between = new Array<undefined>(view - this.#entries.length).fill(undefined);
@@ -66,7 +66,7 @@ export interface MasterClock {
 }
 
 export class RowTable<R extends AnyRow> implements Table<R> {
-  readonly #slots = new Map<string, Slot<R>>();
+  readonly #slots = new Map<string, RowSlot<R>>();
   readonly #views: (TableView<R> | undefined)[] = [];
 
   constructor(
@@ -86,7 +86,7 @@ export class RowTable<R extends AnyRow> implements Table<R> {
   put(row: R, generation: number): void {
     const slot = this.#slots.get(row.key);
     if (slot === undefined) {
-      const added = new Slot(row, generation);
+      const added = new RowSlot(row, generation);
       this.#slots.set(row.key, added);
       for (const view of this.#views) view?.onPut(added);
       return;
@@ -112,7 +112,7 @@ export class RowTable<R extends AnyRow> implements Table<R> {
   }
 
   /** Returns the keys of the rows that were not reported in `generation`. */
-  notOf(generation: number): readonly string[] {
+  staleKeys(generation: number): readonly string[] {
     const keys: string[] = [];
     for (const slot of this.#slots.values()) if (slot.generation !== generation) keys.push(slot.key);
     return keys;

@@ -3,7 +3,7 @@
  * to a limit and evicted oldest first. A starting task is re-evaluated only when it becomes overdue. Pure.
  */
 import type * as api from '../../wire/gen/mesoctl-api.js';
-import { isBadEnd, isStarting, judgeTask } from '../facts/health.js';
+import { isTaskFailure, isStarting, assessTaskHealth } from '../facts/health.js';
 import { type TaskRow, taskKeyOf } from '../facts/rows.js';
 import { TaskCompactor } from './compact-task.js';
 import { DueQueue } from './due-queue.js';
@@ -11,9 +11,9 @@ import type { ModelState } from './model-state.js';
 import type { NameIndex } from './name-index.js';
 import { sameValue } from './same-value.js';
 
-export const MOST_COMPLETED = 10_000;
+export const MAX_COMPLETED_TASKS = 10_000;
 
-export class TaskKeeper {
+export class TaskRowTracker {
   /** Completed tasks, ordered by completion time. */
   readonly #completed = new DueQueue();
   /** Starting tasks, ordered by the time at which they become overdue. */
@@ -36,7 +36,7 @@ export class TaskKeeper {
     }
     this.#track(old, row);
     tables.tasks.put(row, generation);
-    if (isBadEnd(task) && old?.task.state !== task.state) this.state.problems.onFailure(row);
+    if (isTaskFailure(task) && old?.task.state !== task.state) this.state.problems.onFailure(row);
   }
 
   remove(key: string): void {
@@ -65,14 +65,14 @@ export class TaskKeeper {
     return changed;
   }
 
-  /** Evicts the oldest completed tasks until no more than `most` remain. */
-  bound(most: number): void {
-    while (this.#completed.size > most) this.remove(this.#completed.first?.key ?? '');
+  /** Evicts the oldest completed tasks until no more than `max` remain. */
+  bound(max: number): void {
+    while (this.#completed.size > max) this.remove(this.#completed.first?.key ?? '');
   }
 
   /** Builds the current row for `task`. Returns `old` if nothing changed. */
   #rowOf(task: api.Task, old: TaskRow | undefined): TaskRow {
-    const { severity, note } = judgeTask(task, this.state.clock.now);
+    const { severity, note } = assessTaskHealth(task, this.state.clock.now);
     const frameworkName = this.state.frameworkName(task.framework_id.value);
     const hostname = this.state.agentNames.nameOf(task.agent_id?.value ?? '');
     const isSame =
@@ -118,8 +118,8 @@ export class TaskKeeper {
   #trackQueues(key: string, row: TaskRow | undefined): void {
     if (row?.task.place === 'COMPLETED') this.#completed.set(key, row.task.since ?? 0);
     else this.#completed.delete(key);
-    const isOnItsWay = row !== undefined && isStarting(row.task.state);
-    const dueAt = isOnItsWay ? judgeTask(row.task, this.state.clock.now).dueAt : undefined;
+    const isLaunching = row !== undefined && isStarting(row.task.state);
+    const dueAt = isLaunching ? assessTaskHealth(row.task, this.state.clock.now).dueAt : undefined;
     if (dueAt === undefined) this.#starting.delete(key);
     else this.#starting.set(key, dueAt);
   }

@@ -6,7 +6,7 @@
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import type { AgentRow, FrameworkRow, OfferRow, TaskRow } from '../facts/rows.js';
 import { AmountSum } from './amounts.js';
-import type { Totals } from './cluster-model.js';
+import type { ClusterTotals } from './cluster-model.js';
 import { DueQueue } from './due-queue.js';
 import { Tally } from './tally.js';
 
@@ -18,7 +18,7 @@ const PRESENT: ReadonlySet<api.Agent_State> = new Set<api.Agent_State>([
   'DISCONNECTED',
 ]);
 
-export class TotalsBook {
+export class TotalsTracker {
   readonly #total = new AmountSum();
   readonly #allocated = new AmountSum();
   readonly #offered = new AmountSum();
@@ -55,7 +55,7 @@ export class TotalsBook {
   }
 
   /** Returns the current totals in O(number of states). `offerOf` and `roleCount` come from the model's tables. */
-  toTotals(offerOf: (key: string) => OfferRow | undefined, roleCount: number): Totals {
+  toTotals(offerOf: (key: string) => OfferRow | undefined, roleCount: number): ClusterTotals {
     const taken = [this.#allocated, this.#offered, this.#others];
     const whole = this.#total.atLeast(...taken);
     const oldest = this.#offers.first;

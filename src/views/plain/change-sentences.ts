@@ -3,49 +3,49 @@
  * limit on the number of lines. Pure.
  */
 import { formatAge, formatClock, formatCount } from '../../base/text/format.js';
-import { rankOf } from '../facts/health.js';
+import { severityRank } from '../facts/health.js';
 import type { EventRow } from '../facts/rows.js';
-import type { ClusterModel, Connection } from '../model/cluster-model.js';
+import type { ClusterModel, ModelConnectionState } from '../model/cluster-model.js';
 
 /** Records what has already been announced, so that only later changes are reported. */
-export interface Heard {
+export interface AnnouncementCursor {
   readonly sequence: number;
-  readonly connection: Connection['kind'];
+  readonly connection: ModelConnectionState['kind'];
   /** The texts of the problems of apps and jobs, which the event log does not have. */
   readonly serviceProblems: readonly string[];
 }
 
-export interface Sentences {
+export interface Announcements {
   readonly lines: readonly string[];
-  readonly heard: Heard;
+  readonly heard: AnnouncementCursor;
 }
 
-export const NOTHING_HEARD: Heard = { sequence: 0, connection: 'connecting', serviceProblems: [] };
+export const INITIAL_ANNOUNCEMENT_CURSOR: AnnouncementCursor = { sequence: 0, connection: 'connecting', serviceProblems: [] };
 /** Maximum number of changes announced per call. The rest are summarized as a count. */
 const MAX_SENTENCES = 5;
 const MAX_FOLLOWED_PROBLEMS = 100;
 
 /** Returns a cursor that marks the model's whole current state as announced. */
-export function heardAll(model: ClusterModel): Heard {
+export function currentAnnouncementCursor(model: ClusterModel): AnnouncementCursor {
   const { first } = model.problems(MAX_FOLLOWED_PROBLEMS);
   const serviceProblems = first.filter(({ table }) => table === 'apps' || table === 'jobs').map(({ text }) => text);
   return { sequence: model.events[0]?.sequence ?? 0, connection: model.connection.kind, serviceProblems };
 }
 
 /** Returns at most seven lines about the changes since the cursor, and the new cursor. Call every few seconds. */
-export function changeSentences(model: ClusterModel, heard: Heard, nowUnixMs: number): Sentences {
-  const worth = newEvents(model.events, heard.sequence)
-    .filter(isWorthKnowing)
-    .sort((a, b) => rankOf(a.severity) - rankOf(b.severity) || a.sequence - b.sequence);
-  const next = heardAll(model);
+export function announceChanges(model: ClusterModel, cursor: AnnouncementCursor, nowUnixMs: number): Announcements {
+  const notable = newEvents(model.events, cursor.sequence)
+    .filter(isNotable)
+    .sort((a, b) => severityRank(a.severity) - severityRank(b.severity) || a.sequence - b.sequence);
+  const next = currentAnnouncementCursor(model);
   const problems = next.serviceProblems
-    .filter((text) => !heard.serviceProblems.includes(text))
+    .filter((text) => !cursor.serviceProblems.includes(text))
     .map((text) => ({ time: model.masterTime(nowUnixMs), text }));
-  const said = [...problems, ...worth].slice(0, MAX_SENTENCES).map(({ time, text }) => `${formatClock(time)} ${text}`);
-  const rest = problems.length + worth.length - said.length;
+  const announced = [...problems, ...notable].slice(0, MAX_SENTENCES).map(({ time, text }) => `${formatClock(time)} ${text}`);
+  const rest = problems.length + notable.length - announced.length;
   const counted = rest > 0 ? [`and ${formatCount(rest)} more changes`] : [];
-  const about = model.connection.kind === heard.connection ? [] : connectionSentence(model, nowUnixMs);
-  return { lines: [...about, ...said, ...counted], heard: next };
+  const about = model.connection.kind === cursor.connection ? [] : connectionSentence(model, nowUnixMs);
+  return { lines: [...about, ...announced, ...counted], heard: next };
 }
 
 function newEvents(events: readonly EventRow[], since: number): EventRow[] {
@@ -54,7 +54,7 @@ function newEvents(events: readonly EventRow[], since: number): EventRow[] {
 }
 
 /** Whether to announce an event. Offers never are. Task and role events are frequent, so only their problems are. */
-function isWorthKnowing({ kind, severity }: EventRow): boolean {
+function isNotable({ kind, severity }: EventRow): boolean {
   if (kind === 'offer') return false;
   if (kind === 'task' || kind === 'role') return severity === 'bad' || severity === 'unknown';
   return true;

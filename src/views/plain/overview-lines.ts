@@ -15,7 +15,7 @@ import {
 import { RESOURCE_KINDS } from '../facts/amounts.js';
 import type { FrameworkRow, RoleRow } from '../facts/rows.js';
 import type { ClusterModel, SortedView } from '../model/cluster-model.js';
-import { cutEnd, cutMiddle, padEndTo, padStartTo, sanitize } from '../text/width.js';
+import { truncateEnd, truncateMiddle, padEndTo, padStartTo, sanitize } from '../text/width.js';
 import { stateCounts } from './state-counts.js';
 
 const WIDTH = 80;
@@ -36,16 +36,16 @@ export function overviewLines(model: ClusterModel, nowUnixMs: number): readonly 
   ];
   return sections
     .flatMap((lines, index) => (index === 0 ? lines : ['', ...lines]))
-    .map((line) => cutEnd(line, WIDTH).trimEnd());
+    .map((line) => truncateEnd(line, WIDTH).trimEnd());
 }
 
 function identityLines({ cluster }: ClusterModel, now: number): readonly string[] {
   const { name, leader, term, info } = cluster;
-  const facts = [sanitize(name), `leader ${leader}`, `term ${term}`];
-  if (info?.started_at !== undefined) facts.push(`up ${formatAgeOf(info.started_at, now)}`);
-  if (info?.version !== undefined) facts.push(`version ${info.version}`);
+  const details = [sanitize(name), `leader ${leader}`, `term ${term}`];
+  if (info?.started_at !== undefined) details.push(`up ${formatAgeOf(info.started_at, now)}`);
+  if (info?.version !== undefined) details.push(`version ${info.version}`);
   const shown = cluster.sight === '' ? '' : `  of ${cluster.sight}, and all agents`;
-  return [facts.join('  '), `as of ${formatTime(now)}${shown}`];
+  return [details.join('  '), `as of ${formatTime(now)}${shown}`];
 }
 
 function problemLines(model: ClusterModel, now: number): readonly string[] {
@@ -80,12 +80,12 @@ function countLines({ totals }: ClusterModel, now: number): readonly string[] {
   return [
     countLine('AGENTS', totals.agentCount, states(totals.agents)),
     countLine('TASKS', totals.taskCount, states(totals.tasks)),
-    countLine('OFFERS', totals.offerCount, offerFacts(totals, now)),
+    countLine('OFFERS', totals.offerCount, offerDetails(totals, now)),
   ];
 }
 
-function countLine(heading: string, count: number, facts: string): string {
-  return `${padEndTo(heading, 8)}${padStartTo(formatCount(count), 10)}  ${facts}`;
+function countLine(heading: string, count: number, details: string): string {
+  return `${padEndTo(heading, 8)}${padStartTo(formatCount(count), 10)}  ${details}`;
 }
 
 function states(counts: ReadonlyMap<string, number>): string {
@@ -94,9 +94,9 @@ function states(counts: ReadonlyMap<string, number>): string {
     .join('  ');
 }
 
-function offerFacts({ oldestOffer }: ClusterModel['totals'], now: number): string {
+function offerDetails({ oldestOffer }: ClusterModel['totals'], now: number): string {
   if (oldestOffer === undefined) return '';
-  return `oldest ${formatAgeOf(oldestOffer.madeAt, now)} (${cutMiddle(sanitize(oldestOffer.frameworkName), 16)})`;
+  return `oldest ${formatAgeOf(oldestOffer.madeAt, now)} (${truncateMiddle(sanitize(oldestOffer.frameworkName), 16)})`;
 }
 
 function roleLines(model: ClusterModel): readonly string[] {
@@ -137,7 +137,7 @@ function frameworkLines(model: ClusterModel, now: number): readonly string[] {
 }
 
 function nameCell(name: string): string {
-  return padEndTo(cutMiddle(sanitize(name), NAME_WIDTH), NAME_WIDTH);
+  return padEndTo(truncateMiddle(sanitize(name), NAME_WIDTH), NAME_WIDTH);
 }
 
 function more(rest: number): readonly string[] {

@@ -4,13 +4,13 @@
  */
 import { formatAgeOf, formatCount, formatPercent } from '../../base/text/format.js';
 import { RESOURCE_KINDS, type ResourceKind } from '../facts/amounts.js';
-import type { ClusterModel, Totals } from '../model/cluster-model.js';
+import type { ClusterModel, ClusterTotals } from '../model/cluster-model.js';
 import { sanitize } from '../text/width.js';
 import { stateCounts } from './state-counts.js';
 
 const MAX_PROBLEMS = 10;
 
-export function totalsSentences(model: ClusterModel, nowUnixMs: number): readonly string[] {
+export function announceTotals(model: ClusterModel, nowUnixMs: number): readonly string[] {
   const { cluster, totals } = model;
   return [
     `cluster: ${sanitize(cluster.name)}`,
@@ -36,7 +36,7 @@ function problemSentences(model: ClusterModel, now: number): readonly string[] {
 
 function resourceSentence({ cluster, totals }: ClusterModel, { name, word, format }: ResourceKind): string {
   const { total, allocated, offered, others, free } = totals;
-  const part = (amounts: Totals['total']) => `${format(amounts[name])} (${formatPercent(amounts[name], total[name])})`;
+  const part = (amounts: ClusterTotals['total']) => `${format(amounts[name])} (${formatPercent(amounts[name], total[name])})`;
   const ofOthers = cluster.sight === '' ? '' : `, of others ${part(others)}`;
   return `${word}: ${format(total[name])}, allocated ${part(allocated)}, offered ${part(offered)}${ofOthers}, free ${part(free)}`;
 }

@@ -2,7 +2,7 @@
  * Subscription for the agent map, which shows all agents grouped by an attribute. The data changes constantly and is
  * only read as an overview, so it is recomputed at most every 2 s. Pure.
  */
-import { thousandths } from '../../base/text/format.js';
+import { roundToThousandths } from '../../base/text/format.js';
 import { formatAttributeValue } from '../../offers/resources/attributes.js';
 import type { ViewClock } from '../control/wish.js';
 import { agentStateName } from '../facts/health.js';
@@ -10,31 +10,31 @@ import { naturalKey } from '../facts/natural-key.js';
 import type { AgentRow } from '../facts/rows.js';
 import { sameValue } from '../model/same-value.js';
 import { sanitize } from '../text/width.js';
-import type { MapAgent, MapGroup, MapPart, MapRequest, PartRequest } from '../web/protocol.js';
-import type { LivePart, TabWorld } from './live-part.js';
-import type { PartValue } from './part-changes.js';
-import type { Picture } from './shared-views.js';
+import type { MapAgent, MapGroup, AgentMapPayload, AgentMapRequest, SubscriptionRequest } from '../web/protocol.js';
+import type { BrowserSubscription, BrowserClientContext } from './live-part.js';
+import type { SubscriptionValue } from './part-changes.js';
+import type { SharedViewHandle } from './shared-views.js';
 
-const EVERY_MS = 2_000;
-const MOST_AGENTS = 2_000;
-const MOST_GROUPS = 100;
-const USUAL = 'rack';
+const REFRESH_INTERVAL_MS = 2_000;
+const MAX_AGENTS = 2_000;
+const MAX_GROUPS = 100;
+const DEFAULT_ATTRIBUTE = 'rack';
 
-export class AgentMap implements LivePart {
+export class AgentMapSubscription implements BrowserSubscription {
   readonly #clock: ViewClock;
-  readonly #picture: Picture<'agents'>;
+  readonly #shared: SharedViewHandle<'agents'>;
   #by: string | undefined;
   #madeAtMs = 0;
   #version = 0;
-  #value: MapPart | undefined;
+  #value: AgentMapPayload | undefined;
 
-  constructor({ clock, views }: Pick<TabWorld, 'clock' | 'views'>, { by }: MapRequest) {
+  constructor({ clock, views }: Pick<BrowserClientContext, 'clock' | 'views'>, { by }: AgentMapRequest) {
     this.#clock = clock;
-    this.#picture = views.take('agents', { column: 'host', descending: false });
+    this.#shared = views.take('agents', { column: 'host', descending: false });
     this.#by = by;
   }
 
-  change(request: PartRequest): boolean {
+  change(request: SubscriptionRequest): boolean {
     if (request.part !== 'map') return false;
     this.#by = request.by;
     this.#version = 0;
@@ -42,26 +42,26 @@ export class AgentMap implements LivePart {
     return true;
   }
 
-  value(): PartValue {
+  value(): SubscriptionValue {
     const nowMs = this.#clock.unixMs();
-    const isDue = nowMs >= this.#madeAtMs + EVERY_MS && this.#version !== this.#picture.view.version;
+    const isDue = nowMs >= this.#madeAtMs + REFRESH_INTERVAL_MS && this.#version !== this.#shared.view.version;
     if (this.#value === undefined || isDue) {
-      this.#version = this.#picture.view.version;
+      this.#version = this.#shared.view.version;
       this.#madeAtMs = nowMs;
       this.#value = this.#make(this.#value);
     }
-    return this.#value as unknown as PartValue;
+    return this.#value as unknown as SubscriptionValue;
   }
 
   close(): void {
-    this.#picture.release();
+    this.#shared.release();
   }
 
-  #make(before: MapPart | undefined): MapPart {
-    const all = this.#picture.view.window(0, this.#picture.view.size);
-    const rows = all.slice(0, MOST_AGENTS);
+  #make(before: AgentMapPayload | undefined): AgentMapPayload {
+    const all = this.#shared.view.window(0, this.#shared.view.size);
+    const rows = all.slice(0, MAX_AGENTS);
     const attributes = attributesOf(rows);
-    const by = this.#by ?? (attributes.includes(USUAL) ? USUAL : (attributes[0] ?? ''));
+    const by = this.#by ?? (attributes.includes(DEFAULT_ATTRIBUTE) ? DEFAULT_ATTRIBUTE : (attributes[0] ?? ''));
     const known = new Map(before?.rows.map((agent) => [agent.key, agent]));
     const agents = rows.map((row) => {
       const agent = mapAgent(row, by);
@@ -71,8 +71,8 @@ export class AgentMap implements LivePart {
     return {
       attributes,
       by,
-      total: this.#picture.view.size,
-      groups: inGroupOrder(groupsOf(all, by)).slice(0, MOST_GROUPS),
+      total: this.#shared.view.size,
+      groups: inGroupOrder(groupsOf(all, by)).slice(0, MAX_GROUPS),
       // Sorting is stable: within a group hosts stay in order.
       rows: inGroupOrder(agents),
     };
@@ -104,9 +104,9 @@ function groupsOf(rows: readonly AgentRow[], by: string): readonly MapGroup[] {
   return [...groups].map(([group, { agents, total, allocated, offered }]) => ({
     group,
     agents,
-    total: thousandths(total),
-    allocated: thousandths(allocated),
-    offered: thousandths(offered),
+    total: roundToThousandths(total),
+    allocated: roundToThousandths(allocated),
+    offered: roundToThousandths(offered),
   }));
 }
 

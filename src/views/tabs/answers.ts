@@ -5,72 +5,72 @@
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { formatBytes } from '../../base/text/format.js';
-import { reachServices } from '../../services/client/reach-services.js';
+import { findServicesClient } from '../../services/client/reach-services.js';
 import * as master from '../../wire/gen/master.js';
 import * as api from '../../wire/gen/mesoctl-api.js';
 import { decodeJsonValue, encodeJson } from '../../wire/json.js';
 import { changeApp, changeJob } from '../control/change-services.js';
-import { findThing } from '../control/find-thing.js';
-import { explain } from '../control/reasons.js';
+import { findEntity } from '../control/find-thing.js';
+import { explainEntity } from '../control/reasons.js';
 import { type AgentMatch, agentDetailRecord } from '../facts/agent-detail.js';
 import { type FrameworkMatch, frameworkDetailRecord } from '../facts/framework-detail.js';
 import { type TaskMatch, taskDetailRecord } from '../facts/task-detail.js';
-import { launchOf } from './launch-again.js';
-import type { TabWorld } from './live-part.js';
-import { OneThing } from './one-thing.js';
-import type { KnownQuestion } from './read-message.js';
-import { fieldHeads, RowWriter } from './row-writer.js';
-import { listFiles, readText } from './sandbox-files.js';
-import { TaskFolds } from './task-folds.js';
-import { usageOver } from './task-parts.js';
+import { fetchLaunchCommand } from './launch-again.js';
+import type { BrowserClientContext } from './live-part.js';
+import { EntitySubscription } from './one-thing.js';
+import type { ValidatedBrowserRequest } from './read-message.js';
+import { describeTableFields, RowSerializer } from './row-writer.js';
+import { listFiles, readSandboxText } from './sandbox-files.js';
+import { GroupedTaskView } from './task-folds.js';
+import { fetchUsagePoints } from './task-parts.js';
 
-const MOST_ANSWER_CHARS = 8 * 1024 * 1024;
+const MAX_RESPONSE_CHARS = 8 * 1024 * 1024;
 /** Timeout for extension API calls. It exceeds the minute for which the leader waits when a master is being added. */
-const PATIENCE_MS = 75_000;
+const CALL_TIMEOUT_MS = 75_000;
 
 /** Executes a browser request and resolves to its result. Rejects with a MesoError or the signal's abort reason. */
-export async function answer(world: TabWorld, question: KnownQuestion, signal: AbortSignal): Promise<unknown> {
-  switch (question.ask) {
+export async function handleBrowserRequest(context: BrowserClientContext, request: ValidatedBrowserRequest, signal: AbortSignal): Promise<unknown> {
+  switch (request.ask) {
     case 'mesos': {
-      const call = readCall(master.Call, question.call);
-      return plain(master.Response, await world.client.call(call, { signal }));
+      const call = readCall(master.Call, request.call);
+      return toPlainJson(master.Response, await context.client.call(call, { signal }));
     }
     case 'mesoctl': {
-      const call = readCall(api.Call, question.call);
-      return plain(api.Response, await world.client.callExtension(call, { signal, timeoutMs: PATIENCE_MS }));
+      const call = readCall(api.Call, request.call);
+      return toPlainJson(api.Response, await context.client.callExtension(call, { signal, timeoutMs: CALL_TIMEOUT_MS }));
     }
     case 'explain': {
-      const now = world.model.masterTime(world.clock.unixMs());
-      return await explain(world.model, { table: question.table, key: question.key, now }, world.client);
+      const now = context.model.masterTime(context.clock.unixMs());
+      return await explainEntity(context.model, { table: request.table, key: request.key, now }, context.client);
     }
     case 'detail':
-      return await detail(world, question, signal);
+      return await detail(context, request, signal);
     case 'fields':
-      return fieldHeads(question.table);
+      return describeTableFields(request.table);
     case 'members':
-      return membersOf(world, question);
+      return membersOf(context, request);
     case 'usage':
-      return await usageOver(world, question.task, signal);
+      return await fetchUsagePoints(context, request.task, signal);
     case 'launch':
-      return await launchOf(world, question.task, signal);
+      return await fetchLaunchCommand(context, request.task, signal);
     case 'files':
-      return await listFiles(world, question, signal);
+      return await listFiles(context, request, signal);
     case 'read':
-      return await readText(world, question, signal);
+      return await readSandboxText(context, request, signal);
     case 'changeApp':
-      await changeApp(await reachServices(world, signal), question, signal);
+      await changeApp(await findServicesClient(context, signal), request, signal);
       return {};
     case 'changeJob':
-      await changeJob(await reachServices(world, signal), question, signal);
+      await changeJob(await findServicesClient(context, signal), request, signal);
       return {};
   }
 }
 
-function membersOf({ views }: TabWorld, { filter, fold }: { readonly filter: string; readonly fold: string }) {
-  const picture = views.take('tasks', undefined, filter);
-  const writer = new RowWriter('tasks', { columns: ['state'] });
-  const members = new TaskFolds(picture.view).membersOf(fold).map((row) => writer.write(row));
-  picture.release();
+function membersOf({ views }: BrowserClientContext, { filter, fold }: { readonly filter: string; readonly fold: string }) {
+  const shared = views.take('tasks', undefined, filter);
+  const writer = new RowSerializer('tasks', { columns: ['state'] });
+  const members = new GroupedTaskView(shared.view).membersOf(fold).map((row) => writer.write(row));
+  shared.release();
   return members;
 }
 
@@ -86,26 +86,26 @@ function readCall<Call extends { readonly type?: string | undefined }>(
 }
 
 /** Converts a response to plain JSON. Throws OVERLOADED if it is too large for a page; use the API directly then. */
-function plain<Response extends object>(type: Parameters<typeof encodeJson<Response>>[0], response: Response): unknown {
+function toPlainJson<Response extends object>(type: Parameters<typeof encodeJson<Response>>[0], response: Response): unknown {
   if (Object.keys(response).length === 0) return {};
   const text = encodeJson(type, response);
-  if (text.length > MOST_ANSWER_CHARS)
+  if (text.length > MAX_RESPONSE_CHARS)
     throw new MesoError('OVERLOADED', `the answer has ${formatBytes(text.length)}, too much for a page`);
   return JSON.parse(text);
 }
 
 async function detail(
-  { client, clock, model }: TabWorld,
+  { client, clock, model }: BrowserClientContext,
   subject: { readonly table: 'agents' | 'frameworks' | 'tasks' | 'offers' | 'roles'; readonly key: string },
   signal: AbortSignal,
 ): Promise<unknown> {
   const { table, key } = subject;
   const now = model.masterTime(clock.unixMs());
-  const match = await findThing(client, subject, signal);
+  const match = await findEntity(client, subject, signal);
   if (table === 'tasks') return taskDetailRecord(match as TaskMatch, now);
   if (table === 'agents') return agentDetailRecord(match as AgentMatch);
   if (table === 'frameworks')
     return frameworkDetailRecord(match as FrameworkMatch, model.tables.frameworks.get(key)?.oldestOfferAt);
-  const { row } = new OneThing(model, table, key).value() as { readonly row: { readonly facts: object } | null };
+  const { row } = new EntitySubscription(model, table, key).value() as { readonly row: { readonly facts: object } | null };
   return row?.facts ?? {};
 }

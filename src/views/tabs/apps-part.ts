@@ -1,22 +1,22 @@
 /** Subscriptions for the app list and for one app with its instances. */
 
 import { appDetail, appRow } from '../facts/app-rows.js';
-import type { AppPart, AppRequest, AppsPart, AppsRequest } from '../web/apps-protocol.js';
-import { MOST_ROWS } from '../web/protocol.js';
-import { FrameworkName, servicesPart } from './ask-services.js';
-import type { LivePart, TabWorld } from './live-part.js';
-import { keepEqual } from './part-changes.js';
+import type { AppPayload, AppRequest, AppsPayload, AppsRequest } from '../web/apps-protocol.js';
+import { MAX_TABLE_ROWS } from '../web/protocol.js';
+import { FrameworkIdCache, createServicesSubscription } from './ask-services.js';
+import type { BrowserSubscription, BrowserClientContext } from './live-part.js';
+import { reuseEqualItems } from './part-changes.js';
 
-const NO_APPS: AppsPart = { services: 'here', error: '', total: 0, complete: 0, fitting: 0, rows: [] };
+const NO_APPS: AppsPayload = { services: 'here', error: '', total: 0, complete: 0, fitting: 0, rows: [] };
 
-export function appsPart(world: TabWorld, { count, text }: AppsRequest): LivePart {
-  return servicesPart<AppsPart>(world, NO_APPS, async ({ before, services, signal }) => {
-    const { apps, ...counts } = await services.firstApps(Math.min(count, MOST_ROWS), text, signal);
-    return { ...NO_APPS, ...counts, rows: keepEqual(before?.rows ?? [], apps.map(appRow)) };
+export function subscribeToApps(context: BrowserClientContext, { count, text }: AppsRequest): BrowserSubscription {
+  return createServicesSubscription<AppsPayload>(context, NO_APPS, async ({ before, services, signal }) => {
+    const { apps, ...counts } = await services.firstApps(Math.min(count, MAX_TABLE_ROWS), text, signal);
+    return { ...NO_APPS, ...counts, rows: reuseEqualItems(before?.rows ?? [], apps.map(appRow)) };
   });
 }
 
-const NO_APP: AppPart = {
+const NO_APP: AppPayload = {
   services: 'here',
   error: '',
   row: null,
@@ -30,13 +30,13 @@ const NO_APP: AppPart = {
   rows: [],
 };
 
-export function appPart(world: TabWorld, { app: id }: AppRequest): LivePart {
-  const framework = new FrameworkName();
-  return servicesPart<AppPart>(world, NO_APP, async ({ before, services, signal }) => {
+export function subscribeToApp(context: BrowserClientContext, { app: id }: AppRequest): BrowserSubscription {
+  const framework = new FrameworkIdCache();
+  return createServicesSubscription<AppPayload>(context, NO_APP, async ({ before, services, signal }) => {
     const report = await services.app(id, signal);
     if (report === undefined) return NO_APP;
     const detail = appDetail(report, await framework.of(services, signal));
-    const rows = keepEqual(before?.rows ?? [], detail.rows.slice(0, MOST_ROWS));
+    const rows = reuseEqualItems(before?.rows ?? [], detail.rows.slice(0, MAX_TABLE_ROWS));
     return { ...NO_APP, ...detail, instanceCount: detail.rows.length, rows };
   });
 }

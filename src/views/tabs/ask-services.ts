@@ -2,18 +2,18 @@
  * Polls the services scheduler on behalf of a browser client, with that user's credentials. The masters provide the
  * scheduler's address. Polling runs only while a client is subscribed.
  */
-import { reachServices } from '../../services/client/reach-services.js';
+import { findServicesClient } from '../../services/client/reach-services.js';
 import type { ServicesClient } from '../../services/client/services-client.js';
-import type { LivePart, TabWorld } from './live-part.js';
-import { type Polled, polledPart } from './polled-part.js';
+import type { BrowserSubscription, BrowserClientContext } from './live-part.js';
+import { type PollResult, createPollingSubscription } from './polled-part.js';
 
-const EVERY_MS = 2_000;
+const POLL_INTERVAL_MS = 2_000;
 
-export interface OfServices extends Polled {
+export interface ServicesPollResult extends PollResult {
   readonly services: 'here' | 'none';
 }
 
-export interface Asked<Value> {
+export interface ServicesPollContext<Value> {
   readonly services: ServicesClient;
   /** The previously published value. Undefined on the first poll. */
   readonly before: Value | undefined;
@@ -21,22 +21,22 @@ export interface Asked<Value> {
 }
 
 /**
- * Creates a subscription that polls the services scheduler. `nothing` is the value used if the cluster has no scheduler
+ * Creates a subscription that polls the services scheduler. `fallback` is the value used if the cluster has no scheduler
  * or the first poll fails.
  */
-export function servicesPart<Value extends OfServices>(
-  world: TabWorld,
-  nothing: Value,
-  ask: (asked: Asked<Value>) => Promise<Value>,
-): LivePart {
-  const { clock } = world;
-  return polledPart<Value>(
-    { clock, everyMs: EVERY_MS },
+export function createServicesSubscription<Value extends ServicesPollResult>(
+  context: BrowserClientContext,
+  fallback: Value,
+  poll: (pollContext: ServicesPollContext<Value>) => Promise<Value>,
+): BrowserSubscription {
+  const { clock } = context;
+  return createPollingSubscription<Value>(
+    { clock, everyMs: POLL_INTERVAL_MS },
     async (before, signal) => {
-      const services = await reachServices(world, signal);
-      return services === undefined ? { ...nothing, services: 'none' } : await ask({ services, before, signal });
+      const services = await findServicesClient(context, signal);
+      return services === undefined ? { ...fallback, services: 'none' } : await poll({ services, before, signal });
     },
-    nothing,
+    fallback,
   );
 }
 
@@ -44,7 +44,7 @@ export function servicesPart<Value extends OfServices>(
  * Caches the framework ID of the services scheduler, which owns all app and job tasks. The ID changes only if the
  * framework is torn down, in which case a page that stays open keeps the old one.
  */
-export class FrameworkName {
+export class FrameworkIdCache {
   #id: string | undefined;
 
   async of(services: ServicesClient, signal: AbortSignal): Promise<string | undefined> {

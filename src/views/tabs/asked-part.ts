@@ -1,16 +1,16 @@
 /** Helper for subscriptions whose data is not in the model and is fetched in the background while they are open. */
-import type { LivePart } from './live-part.js';
-import type { PartValue } from './part-changes.js';
+import type { BrowserSubscription } from './live-part.js';
+import type { SubscriptionValue } from './part-changes.js';
 
-/** Creates a subscription fed by `ask`, which is started once, runs until its signal aborts, and must not reject. */
-export function askedPart<Value extends object>(
-  ask: (show: (value: Value) => void, signal: AbortSignal) => Promise<void>,
-): LivePart {
-  const over = new AbortController();
+/** Creates a subscription fed by `produce`, which is started once, runs until its signal aborts, and must not reject. */
+export function createAsyncSubscription<Value extends object>(
+  produce: (publish: (value: Value) => void, signal: AbortSignal) => Promise<void>,
+): BrowserSubscription {
+  const controller = new AbortController();
   let value: Value | undefined;
-  const show = (next: Value) => {
+  const publish = (next: Value) => {
     value = next;
   };
-  void ask(show, over.signal);
-  return { value: () => value as PartValue | undefined, close: () => over.abort() };
+  void produce(publish, controller.signal);
+  return { value: () => value as SubscriptionValue | undefined, close: () => controller.abort() };
 }

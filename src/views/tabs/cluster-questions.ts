@@ -1,22 +1,22 @@
 /** Subscriptions that poll the leader for the list of masters and for the maintenance schedule. */
 
 import { machineKey } from '../../wire/machine-key.js';
-import { tasksOn, type Window, windowsOf } from '../facts/maintenance.js';
-import { stateText } from '../facts/member-columns.js';
-import { memberRows, toleranceOf, toleranceText, votersOf } from '../facts/member-rows.js';
+import { countMachineTasks, type MaintenanceWindowInfo, buildMaintenanceWindows } from '../facts/maintenance.js';
+import { memberStateText } from '../facts/member-columns.js';
+import { memberRows, failureToleranceOf, failureToleranceText, votersOf } from '../facts/member-rows.js';
 import type { ClusterModel } from '../model/cluster-model.js';
-import type { MaintenancePart, MaintenanceWindow, MasterRow, MastersPart } from '../web/protocol.js';
-import type { LivePart, TabWorld } from './live-part.js';
-import { keepEqual } from './part-changes.js';
-import { polledPart } from './polled-part.js';
+import type { MaintenancePayload, MaintenanceWindow, MasterRow, MastersPayload } from '../web/protocol.js';
+import type { BrowserSubscription, BrowserClientContext } from './live-part.js';
+import { reuseEqualItems } from './part-changes.js';
+import { createPollingSubscription } from './polled-part.js';
 
 const MASTERS_MS = 2_000;
 const MAINTENANCE_MS = 5_000;
-const NO_MASTERS: MastersPart = { error: '', byLeader: false, tolerance: '', term: null, snapshotAt: null, rows: [] };
-const NO_WINDOWS: MaintenancePart = { error: '', rows: [] };
+const NO_MASTERS: MastersPayload = { error: '', byLeader: false, tolerance: '', term: null, snapshotAt: null, rows: [] };
+const NO_WINDOWS: MaintenancePayload = { error: '', rows: [] };
 
-export function mastersPart({ client, clock }: TabWorld): LivePart {
-  const ask = async (before: MastersPart | undefined, signal: AbortSignal): Promise<MastersPart> => {
+export function subscribeToMasters({ client, clock }: BrowserClientContext): BrowserSubscription {
+  const poll = async (before: MastersPayload | undefined, signal: AbortSignal): Promise<MastersPayload> => {
     const seen = await client.members({ signal });
     const members = memberRows(seen);
     const rows = members.map((row): MasterRow => {
@@ -28,7 +28,7 @@ export function mastersPart({ client, clock }: TabWorld): LivePart {
         isLeader: leader,
         role: role.toLowerCase(),
         raftAddress: raft_address,
-        state: stateText(row),
+        state: memberStateText(row),
         lag: row.lag ?? null,
         durableIndex: durable_index === undefined ? null : Number(durable_index),
       };
@@ -36,25 +36,25 @@ export function mastersPart({ client, clock }: TabWorld): LivePart {
     return {
       error: '',
       byLeader: seen.isLeader,
-      tolerance: toleranceText(toleranceOf(votersOf(members))),
+      tolerance: failureToleranceText(failureToleranceOf(votersOf(members))),
       term: Number(seen.members.term),
       snapshotAt: seen.members.snapshot_saved_at ?? null,
-      rows: keepEqual(before?.rows ?? [], rows),
+      rows: reuseEqualItems(before?.rows ?? [], rows),
     };
   };
-  return polledPart({ clock, everyMs: MASTERS_MS }, ask, NO_MASTERS);
+  return createPollingSubscription({ clock, everyMs: MASTERS_MS }, poll, NO_MASTERS);
 }
 
-export function maintenancePart({ client, clock, model }: TabWorld): LivePart {
-  const ask = async (before: MaintenancePart | undefined, signal: AbortSignal): Promise<MaintenancePart> => {
+export function subscribeToMaintenance({ client, clock, model }: BrowserClientContext): BrowserSubscription {
+  const poll = async (before: MaintenancePayload | undefined, signal: AbortSignal): Promise<MaintenancePayload> => {
     const { get_maintenance_schedule } = await client.call({ type: 'GET_MAINTENANCE_SCHEDULE' }, { signal });
     const { get_maintenance_status } = await client.call({ type: 'GET_MAINTENANCE_STATUS' }, { signal });
     const schedule = get_maintenance_schedule?.schedule ?? {};
     const agents = schedule.windows === undefined ? [] : agentsOf(model);
-    const windows = windowsOf(schedule, get_maintenance_status?.status ?? {}, agents);
-    return { error: '', rows: keepEqual(before?.rows ?? [], windows.map(windowRow)) };
+    const windows = buildMaintenanceWindows(schedule, get_maintenance_status?.status ?? {}, agents);
+    return { error: '', rows: reuseEqualItems(before?.rows ?? [], windows.map(windowRow)) };
   };
-  return polledPart({ clock, everyMs: MAINTENANCE_MS }, ask, NO_WINDOWS);
+  return createPollingSubscription({ clock, everyMs: MAINTENANCE_MS }, poll, NO_WINDOWS);
 }
 
 function agentsOf(model: ClusterModel) {
@@ -64,7 +64,7 @@ function agentsOf(model: ClusterModel) {
   return agents;
 }
 
-function windowRow({ start, seconds, machines }: Window): MaintenanceWindow {
+function windowRow({ start, seconds, machines }: MaintenanceWindowInfo): MaintenanceWindow {
   return {
     key: `${start} ${machines.map(({ id }) => machineKey(id)).join()}`,
     start,
@@ -74,7 +74,7 @@ function windowRow({ start, seconds, machines }: Window): MaintenanceWindow {
       ip: machine.id.ip ?? '',
       mode: machine.mode,
       agents: machine.agents.map(({ agent_id }) => agent_id.value),
-      tasks: tasksOn(machine),
+      tasks: countMachineTasks(machine),
     })),
   };
 }

@@ -1,55 +1,55 @@
 /** Creates the subscription that a browser client requested. */
 
-import { AgentMap } from './agent-map.js';
-import { appPart, appsPart } from './apps-part.js';
-import { maintenancePart, mastersPart } from './cluster-questions.js';
-import { daemonLogPart } from './daemon-log.js';
-import { EventWindow } from './event-window.js';
-import { jobPart, jobsPart } from './jobs-part.js';
-import type { LivePart, TabWorld } from './live-part.js';
-import { clusterPart, followModel, historyPart, totalsPart } from './model-parts.js';
-import { OneThing } from './one-thing.js';
-import { problemsPart } from './problems-part.js';
-import type { KnownPart } from './read-message.js';
-import { TableWindow } from './table-window.js';
-import { logPart, usagePart } from './task-parts.js';
+import { AgentMapSubscription } from './agent-map.js';
+import { subscribeToApp, subscribeToApps } from './apps-part.js';
+import { subscribeToMaintenance, subscribeToMasters } from './cluster-questions.js';
+import { subscribeToDaemonLog } from './daemon-log.js';
+import { EventsSubscription } from './event-window.js';
+import { subscribeToJob, subscribeToJobs } from './jobs-part.js';
+import type { BrowserSubscription, BrowserClientContext } from './live-part.js';
+import { buildClusterPayload, createModelSubscription, buildHistoryPayload, buildTotalsPayload } from './model-parts.js';
+import { EntitySubscription } from './one-thing.js';
+import { subscribeToProblems } from './problems-part.js';
+import type { ValidatedSubscriptionRequest } from './read-message.js';
+import { TableSubscription } from './table-window.js';
+import { subscribeToTaskLog, subscribeToTaskUsage } from './task-parts.js';
 
-export function createPart(world: TabWorld, request: KnownPart): LivePart {
-  const { model } = world;
+export function createSubscription(context: BrowserClientContext, request: ValidatedSubscriptionRequest): BrowserSubscription {
+  const { model } = context;
   switch (request.part) {
     case 'cluster':
-      return followModel(model, () => clusterPart(world));
+      return createModelSubscription(model, () => buildClusterPayload(context));
     case 'totals':
-      return followModel(model, () => totalsPart(model));
+      return createModelSubscription(model, () => buildTotalsPayload(model));
     case 'history':
-      return followModel(model, () => historyPart(model));
+      return createModelSubscription(model, () => buildHistoryPayload(model));
     case 'problems':
-      return problemsPart(world, request.count);
+      return subscribeToProblems(context, request.count);
     case 'events':
-      return new EventWindow(model, request);
+      return new EventsSubscription(model, request);
     case 'table':
-      return new TableWindow(world, request.table, request);
+      return new TableSubscription(context, request.table, request);
     case 'thing':
-      return new OneThing(model, request.table, request.key);
+      return new EntitySubscription(model, request.table, request.key);
     case 'map':
-      return new AgentMap(world, request);
+      return new AgentMapSubscription(context, request);
     case 'log':
-      return logPart(world, request);
+      return subscribeToTaskLog(context, request);
     case 'daemonLog':
-      return daemonLogPart(world, request);
+      return subscribeToDaemonLog(context, request);
     case 'usage':
-      return usagePart(world, request);
+      return subscribeToTaskUsage(context, request);
     case 'masters':
-      return mastersPart(world);
+      return subscribeToMasters(context);
     case 'maintenance':
-      return maintenancePart(world);
+      return subscribeToMaintenance(context);
     case 'apps':
-      return appsPart(world, request);
+      return subscribeToApps(context, request);
     case 'app':
-      return appPart(world, request);
+      return subscribeToApp(context, request);
     case 'jobs':
-      return jobsPart(world);
+      return subscribeToJobs(context);
     case 'job':
-      return jobPart(world, request);
+      return subscribeToJob(context, request);
   }
 }

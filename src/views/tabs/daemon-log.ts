@@ -7,15 +7,15 @@ import type { FilePart } from '../../client/agent-client.js';
 import { failureText } from '../control/failure-text.js';
 import { LogTail } from '../control/log-tail.js';
 import { addressOfAgent } from '../control/sandbox-place.js';
-import type { DaemonLogRequest, LogPart } from '../web/protocol.js';
-import { askedPart } from './asked-part.js';
-import type { LivePart, TabWorld } from './live-part.js';
-import { logPartOf } from './task-parts.js';
+import type { DaemonLogRequest, LogPayload } from '../web/protocol.js';
+import { createAsyncSubscription } from './asked-part.js';
+import type { BrowserSubscription, BrowserClientContext } from './live-part.js';
+import { toLogPayload } from './task-parts.js';
 
 const NAME = 'log';
 const RETRY_MS = 5_000;
 /** An offset past the end of any file. Reading there returns only the file size. */
-const BEYOND = Number.MAX_SAFE_INTEGER;
+const PAST_END_OFFSET = Number.MAX_SAFE_INTEGER;
 
 interface DaemonFile {
   readonly name: string;
@@ -24,17 +24,17 @@ interface DaemonFile {
   close(): void;
 }
 
-export function daemonLogPart(world: TabWorld, request: DaemonLogRequest): LivePart {
-  return askedPart<LogPart>(async (show, signal) => {
+export function subscribeToDaemonLog(context: BrowserClientContext, request: DaemonLogRequest): BrowserSubscription {
+  return createAsyncSubscription<LogPayload>(async (show, signal) => {
     while (!signal.aborted) {
-      const file = openFile(world, request, signal);
+      const file = openFile(context, request, signal);
       try {
-        await file.read(BEYOND);
-        await follow(world, file, show, signal);
+        await file.read(PAST_END_OFFSET);
+        await follow(context, file, show, signal);
       } catch (error) {
         if (signal.aborted) return;
         show({ status: 'failed', note: noteOf(error, file.name), firstLine: 1, skipped: 0, rows: [] });
-        await world.clock.pause(RETRY_MS, signal);
+        await context.clock.pause(RETRY_MS, signal);
       } finally {
         file.close();
       }
@@ -42,7 +42,7 @@ export function daemonLogPart(world: TabWorld, request: DaemonLogRequest): LiveP
   });
 }
 
-function openFile({ client, connect, model }: TabWorld, { agent }: DaemonLogRequest, signal: AbortSignal): DaemonFile {
+function openFile({ client, connect, model }: BrowserClientContext, { agent }: DaemonLogRequest, signal: AbortSignal): DaemonFile {
   if (agent === undefined)
     return {
       name: 'the leader',
@@ -66,9 +66,9 @@ function openFile({ client, connect, model }: TabWorld, { agent }: DaemonLogRequ
 }
 
 function follow(
-  { clock }: TabWorld,
+  { clock }: BrowserClientContext,
   { name, read }: DaemonFile,
-  show: (part: LogPart) => void,
+  show: (part: LogPayload) => void,
   signal: AbortSignal,
 ): Promise<void> {
   return new LogTail({
@@ -76,13 +76,13 @@ function follow(
     file: NAME,
     // `LogTail` expects a directory, so present the log as a directory with one file.
     source: {
-      list: async () => [{ path: `/${NAME}`, size: (await read(BEYOND)).sizeBytes }],
+      list: async () => [{ path: `/${NAME}`, size: (await read(PAST_END_OFFSET)).sizeBytes }],
       read: (_, offset) => read(offset),
     },
     agent: name,
     hasEnded: () => false,
     clock,
-    onState: (state) => show(logPartOf(state)),
+    onState: (state) => show(toLogPayload(state)),
   }).run(signal);
 }
 

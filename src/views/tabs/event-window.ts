@@ -1,17 +1,17 @@
 /** Subscription for the newest events that match a filter. While it is on hold, new events are only counted. Pure. */
 import type { EventRow } from '../facts/rows.js';
 import type { ClusterModel } from '../model/cluster-model.js';
-import type { EventsPart, EventsRequest, PartRequest } from '../web/protocol.js';
-import type { LivePart } from './live-part.js';
-import type { PartValue } from './part-changes.js';
+import type { EventsPayload, EventsRequest, SubscriptionRequest } from '../web/protocol.js';
+import type { BrowserSubscription } from './live-part.js';
+import type { SubscriptionValue } from './part-changes.js';
 
-export class EventWindow implements LivePart {
+export class EventsSubscription implements BrowserSubscription {
   readonly #model: ClusterModel;
   #request: EventsRequest;
   /** Sequence number of the newest event shown while on hold. Undefined if not on hold. */
   #heldFrom: number | undefined;
   #seen: readonly EventRow[] | undefined;
-  #value: EventsPart | undefined;
+  #value: EventsPayload | undefined;
 
   constructor(model: ClusterModel, request: EventsRequest) {
     this.#model = model;
@@ -19,7 +19,7 @@ export class EventWindow implements LivePart {
     this.#hold();
   }
 
-  change(request: PartRequest): boolean {
+  change(request: SubscriptionRequest): boolean {
     if (request.part !== 'events') return false;
     this.#request = request;
     this.#hold();
@@ -27,11 +27,11 @@ export class EventWindow implements LivePart {
     return true;
   }
 
-  value(): PartValue {
+  value(): SubscriptionValue {
     const { events } = this.#model;
     if (this.#value === undefined || this.#seen !== events) this.#value = this.#make(events);
     this.#seen = events;
-    return this.#value as unknown as PartValue;
+    return this.#value as unknown as SubscriptionValue;
   }
 
   close(): void {}
@@ -41,7 +41,7 @@ export class EventWindow implements LivePart {
     else this.#heldFrom ??= this.#value?.rows[0]?.sequence ?? this.#model.events[0]?.sequence ?? 0;
   }
 
-  #make(events: readonly EventRow[]): EventsPart {
+  #make(events: readonly EventRow[]): EventsPayload {
     const fitting = events.filter((event) => fits(event, this.#request));
     const last = this.#heldFrom ?? Number.POSITIVE_INFINITY;
     const shown = fitting.filter(({ sequence }) => sequence <= last);

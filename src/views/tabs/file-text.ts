@@ -4,14 +4,14 @@
  * Decodes a chunk that was read at `offset`. `next` is the offset for the next read, which includes any incomplete
  * trailing character. `text` is null for binary data.
  */
-export function textPart(data: Uint8Array, offset: number): { readonly next: number; readonly text: string | null } {
+export function decodeTextChunk(data: Uint8Array, offset: number): { readonly next: number; readonly text: string | null } {
   if (data.includes(0)) return { next: offset + data.length, text: null };
-  const end = data.length - cutBytes(data);
+  const end = data.length - incompleteTrailingBytes(data);
   return { next: offset + end, text: new TextDecoder().decode(data.subarray(0, end)) };
 }
 
 /** Returns the number of trailing bytes that form an incomplete UTF-8 character. */
-function cutBytes(data: Uint8Array): number {
+function incompleteTrailingBytes(data: Uint8Array): number {
   for (let back = 1; back <= Math.min(3, data.length - 1); back++) {
     const byte = data[data.length - back] ?? 0;
     if (byte < 0x80) return 0;
@@ -30,7 +30,7 @@ const KINDS: ReadonlyMap<number, string> = new Map([
 ]);
 
 /** Formats a file mode, such as `drwxr-xr-x`. */
-export function modeText(mode: number): string {
+export function formatFileMode(mode: number): string {
   const bits = [...'rwxrwxrwx'].map((letter, index) => ((mode >> (8 - index)) & 1 ? letter : '-'));
   return `${KINDS.get(mode & 0o170000) ?? '-'}${bits.join('')}`;
 }

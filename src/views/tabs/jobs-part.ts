@@ -2,33 +2,33 @@
 
 import { jobDetail, jobRow } from '../facts/app-rows.js';
 import { compareJobs } from '../facts/job.js';
-import type { JobPart, JobRequest, JobsPart } from '../web/apps-protocol.js';
-import { MOST_ROWS } from '../web/protocol.js';
-import { FrameworkName, servicesPart } from './ask-services.js';
-import type { LivePart, TabWorld } from './live-part.js';
-import { keepEqual } from './part-changes.js';
+import type { JobPayload, JobRequest, JobsPayload } from '../web/apps-protocol.js';
+import { MAX_TABLE_ROWS } from '../web/protocol.js';
+import { FrameworkIdCache, createServicesSubscription } from './ask-services.js';
+import type { BrowserSubscription, BrowserClientContext } from './live-part.js';
+import { reuseEqualItems } from './part-changes.js';
 
-const NO_JOBS: JobsPart = { services: 'here', error: '', total: 0, rows: [] };
-const NO_JOB: JobPart = { services: 'here', error: '', row: null, role: '', program: '', rows: [] };
+const NO_JOBS: JobsPayload = { services: 'here', error: '', total: 0, rows: [] };
+const NO_JOB: JobPayload = { services: 'here', error: '', row: null, role: '', program: '', rows: [] };
 
-export function jobsPart(world: TabWorld): LivePart {
-  const framework = new FrameworkName();
-  return servicesPart<JobsPart>(world, NO_JOBS, async ({ before, services, signal }) => {
+export function subscribeToJobs(context: BrowserClientContext): BrowserSubscription {
+  const framework = new FrameworkIdCache();
+  return createServicesSubscription<JobsPayload>(context, NO_JOBS, async ({ before, services, signal }) => {
     const jobs = await services.jobs(signal);
     if (jobs.length === 0) return NO_JOBS;
     const frameworkId = await framework.of(services, signal);
-    const shown = jobs.toSorted(compareJobs).slice(0, MOST_ROWS);
+    const shown = jobs.toSorted(compareJobs).slice(0, MAX_TABLE_ROWS);
     const rows = shown.map((job) => jobRow(job, frameworkId));
-    return { ...NO_JOBS, total: jobs.length, rows: keepEqual(before?.rows ?? [], rows) };
+    return { ...NO_JOBS, total: jobs.length, rows: reuseEqualItems(before?.rows ?? [], rows) };
   });
 }
 
-export function jobPart(world: TabWorld, { job: id }: JobRequest): LivePart {
-  const framework = new FrameworkName();
-  return servicesPart<JobPart>(world, NO_JOB, async ({ before, services, signal }) => {
+export function subscribeToJob(context: BrowserClientContext, { job: id }: JobRequest): BrowserSubscription {
+  const framework = new FrameworkIdCache();
+  return createServicesSubscription<JobPayload>(context, NO_JOB, async ({ before, services, signal }) => {
     const report = await services.job(id, signal);
     if (report === undefined) return NO_JOB;
     const detail = jobDetail(report, await framework.of(services, signal));
-    return { ...NO_JOB, ...detail, rows: keepEqual(before?.rows ?? [], detail.rows.slice(0, MOST_ROWS)) };
+    return { ...NO_JOB, ...detail, rows: reuseEqualItems(before?.rows ?? [], detail.rows.slice(0, MAX_TABLE_ROWS)) };
   });
 }

@@ -3,21 +3,21 @@
  * standard GET_EXECUTORS call.
  */
 import { MesoError } from '../../base/error.js';
-import { findThing } from '../control/find-thing.js';
+import { findEntity } from '../control/find-thing.js';
 import { findSandbox } from '../control/sandbox-place.js';
 import { launchCommand } from '../facts/launch-command.js';
-import type { LaunchAnswer } from '../web/protocol.js';
-import type { TabWorld } from './live-part.js';
-import { untilLoaded } from './task-parts.js';
+import type { LaunchCommandResponse } from '../web/protocol.js';
+import type { BrowserClientContext } from './live-part.js';
+import { waitForTaskRow } from './task-parts.js';
 
 /** Returns the command line that relaunches a task. Throws NOT_FOUND if it is unknown or uses a custom executor. */
-export async function launchOf(world: TabWorld, key: string, signal: AbortSignal): Promise<LaunchAnswer> {
-  await untilLoaded(world, key, signal);
-  const row = world.model.tables.tasks.get(key);
-  const { task_detail } = await findThing(world.client, { table: 'tasks', key }, signal);
+export async function fetchLaunchCommand(context: BrowserClientContext, key: string, signal: AbortSignal): Promise<LaunchCommandResponse> {
+  await waitForTaskRow(context, key, signal);
+  const row = context.model.tables.tasks.get(key);
+  const { task_detail } = await findEntity(context.client, { table: 'tasks', key }, signal);
   if (row === undefined || task_detail === undefined)
     throw new MesoError('NOT_FOUND', 'the task is not known any more');
-  const client = world.connect(findSandbox(world.model, row).agent);
+  const client = context.connect(findSandbox(context.model, row).agent);
   try {
     const { get_executors } = await client.call({ type: 'GET_EXECUTORS' }, signal);
     const all = [...(get_executors?.executors ?? []), ...(get_executors?.completed_executors ?? [])];

@@ -1,28 +1,28 @@
 /** A browser client's subscription to one piece of live data (a `part` in the protocol), open while a page shows it. */
 import type { Access } from '../../client/access.js';
 import type { AgentClient } from '../../client/agent-client.js';
-import type { AgentPlace } from '../../client/agent-place.js';
+import type { AgentEndpoint } from '../../client/agent-place.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import type { ViewClock } from '../control/wish.js';
 import type { ClusterModel } from '../model/cluster-model.js';
-import type { PartRequest } from '../web/protocol.js';
-import type { PartValue } from './part-changes.js';
+import type { SubscriptionRequest } from '../web/protocol.js';
+import type { SubscriptionValue } from './part-changes.js';
 import type { SharedViews } from './shared-views.js';
 
-export interface LivePart {
+export interface BrowserSubscription {
   /** Returns the current value, or undefined if there is none yet. Returns the same object if nothing changed. */
-  value(): PartValue | undefined;
+  value(): SubscriptionValue | undefined;
   /** Applies new parameters, such as another row range. Returns false if `request` needs a new subscription. */
-  change?(request: PartRequest): boolean;
+  change?(request: SubscriptionRequest): boolean;
   close(): void;
 }
 
 /** The cluster model, API clients and master details that are used to serve a browser client. */
-export interface TabWorld {
+export interface BrowserClientContext {
   readonly model: ClusterModel;
   readonly views: SharedViews;
   readonly client: Pick<OperatorClient, 'accessToAgent' | 'call' | 'callExtension' | 'find' | 'members' | 'why'>;
-  readonly connect: (agent: AgentPlace) => AgentClient;
+  readonly connect: (agent: AgentEndpoint) => AgentClient;
   /** The credentials that `client` uses. Undefined if the cluster does not require authentication. */
   readonly access: Access | undefined;
   readonly clock: ViewClock;

@@ -1,25 +1,25 @@
 /** Subscriptions that are derived directly from the model and recomputed when its version changes. Pure. */
-import type { ClusterModel, Connection } from '../model/cluster-model.js';
-import type { ClusterConnection, ClusterPart, HistoryPart, TotalsPart } from '../web/protocol.js';
-import type { LivePart, TabWorld } from './live-part.js';
-import type { PartValue } from './part-changes.js';
+import type { ClusterModel, ModelConnectionState } from '../model/cluster-model.js';
+import type { ClusterConnection, ClusterPayload, HistoryPayload, TotalsPayload } from '../web/protocol.js';
+import type { BrowserSubscription, BrowserClientContext } from './live-part.js';
+import type { SubscriptionValue } from './part-changes.js';
 
 const SECONDS_PER_POINT = 5;
 
-export function followModel<Value extends object>(model: ClusterModel, make: () => Value | undefined): LivePart {
+export function createModelSubscription<Value extends object>(model: ClusterModel, make: () => Value | undefined): BrowserSubscription {
   let version: number | undefined;
   let value: Value | undefined;
   return {
     value() {
       if (version !== model.version) value = make();
       version = model.version;
-      return value as PartValue | undefined;
+      return value as SubscriptionValue | undefined;
     },
     close: () => undefined,
   };
 }
 
-export function clusterPart({ model, servedBy }: TabWorld): ClusterPart {
+export function buildClusterPayload({ model, servedBy }: BrowserClientContext): ClusterPayload {
   const { name, leader, sight, term, info } = model.cluster;
   return {
     name,
@@ -35,7 +35,7 @@ export function clusterPart({ model, servedBy }: TabWorld): ClusterPart {
   };
 }
 
-function connectionOf(model: ClusterModel, connection: Connection): ClusterConnection {
+function connectionOf(model: ClusterModel, connection: ModelConnectionState): ClusterConnection {
   switch (connection.kind) {
     case 'syncing':
       return { kind: 'syncing', received: connection.received, expected: connection.expected };
@@ -52,7 +52,7 @@ function connectionOf(model: ClusterModel, connection: Connection): ClusterConne
 }
 
 /** Returns the cluster totals, or undefined until data arrives, so that pages do not wrongly show an empty cluster. */
-export function totalsPart({ hasSnapshot, totals }: ClusterModel): TotalsPart | undefined {
+export function buildTotalsPayload({ hasSnapshot, totals }: ClusterModel): TotalsPayload | undefined {
   if (!hasSnapshot && totals.agentCount === 0) return undefined;
   const { agents, frameworks, tasks, oldestOffer, ...rest } = totals;
   return {
@@ -68,7 +68,7 @@ function countsOf(counts: ReadonlyMap<string, number>): Readonly<Record<string, 
   return Object.fromEntries([...counts].filter(([, count]) => count > 0));
 }
 
-export function historyPart({ history }: ClusterModel): HistoryPart {
+export function buildHistoryPayload({ history }: ClusterModel): HistoryPayload {
   const series = (values: readonly number[]) => values.map((value) => Number(value.toFixed(3)));
   return {
     secondsPerPoint: SECONDS_PER_POINT,

@@ -1,34 +1,34 @@
 /** Subscription for one entity with all of its fields. If the entity is removed, its last row is retained. Pure. */
 import type { RowOf, TableName } from '../facts/rows.js';
 import type { ClusterModel } from '../model/cluster-model.js';
-import type { ThingPart } from '../web/protocol.js';
-import type { LivePart } from './live-part.js';
-import type { PartValue } from './part-changes.js';
-import { RowWriter } from './row-writer.js';
+import type { EntityPayload } from '../web/protocol.js';
+import type { BrowserSubscription } from './live-part.js';
+import type { SubscriptionValue } from './part-changes.js';
+import { RowSerializer } from './row-writer.js';
 
-export class OneThing<Name extends TableName> implements LivePart {
-  readonly #writer: RowWriter<Name>;
+export class EntitySubscription<Name extends TableName> implements BrowserSubscription {
+  readonly #writer: RowSerializer<Name>;
   #row: RowOf[Name] | undefined;
-  #value: ThingPart | undefined;
+  #value: EntityPayload | undefined;
 
   constructor(
     private readonly model: ClusterModel,
     private readonly table: Name,
     private readonly key: string,
   ) {
-    this.#writer = new RowWriter(table, { facts: 'all' });
+    this.#writer = new RowSerializer(table, { facts: 'all' });
   }
 
-  value(): PartValue {
+  value(): SubscriptionValue {
     const row = this.model.tables[this.table].get(this.key);
     if (this.#value === undefined || row !== this.#row) this.#value = this.#make(row);
     this.#row = row;
-    return this.#value as unknown as PartValue;
+    return this.#value as unknown as SubscriptionValue;
   }
 
   close(): void {}
 
-  #make(row: RowOf[Name] | undefined): ThingPart {
+  #make(row: RowOf[Name] | undefined): EntityPayload {
     if (row !== undefined) return { state: 'here', row: this.#writer.write(row) };
     const last = this.#value?.row ?? null;
     return { state: last === null ? 'unknown' : 'gone', row: last };

@@ -3,59 +3,59 @@
  * model, which lives until the last of them leaves. The factory is injected, so this file knows nothing about masters
  * or permissions.
  */
-import type { TabWorld } from './live-part.js';
+import type { BrowserClientContext } from './live-part.js';
 
-export interface PartWorld {
-  readonly world: TabWorld;
+export interface RestrictedContext {
+  readonly world: BrowserClientContext;
   /** Retries the connection to the leader immediately. */
   retry(): void;
   end(): void;
 }
 
-interface OpenWorld extends PartWorld {
+interface SharedContext extends RestrictedContext {
   /** IDs of the viewers that share this model. */
   readonly lookers: Set<number>;
 }
 
-export class PartWorlds {
-  readonly #bySight = new Map<string, OpenWorld>();
-  readonly #byLooker = new Map<number, string>();
+export class RestrictedContextPool {
+  readonly #byScope = new Map<string, SharedContext>();
+  readonly #byViewer = new Map<number, string>();
 
-  /** `create` builds a model. `askFor` returns the viewer whose credentials it should use, or undefined if all left. */
-  constructor(private readonly create: (askFor: () => number | undefined) => PartWorld) {}
+  /** `create` builds a model. `currentViewer` returns the viewer whose credentials it should use, or undefined if all left. */
+  constructor(private readonly create: (currentViewer: () => number | undefined) => RestrictedContext) {}
 
-  get models(): Iterable<TabWorld['model']> {
-    return Array.from(this.#bySight.values(), ({ world }) => world.model);
+  get models(): Iterable<BrowserClientContext['model']> {
+    return Array.from(this.#byScope.values(), ({ world }) => world.model);
   }
 
-  enter(looker: number, sight: string): PartWorld {
-    const open = this.#bySight.get(sight) ?? this.#open(sight, looker);
-    open.lookers.add(looker);
-    this.#byLooker.set(looker, sight);
+  enter(viewer: number, scope: string): RestrictedContext {
+    const open = this.#byScope.get(scope) ?? this.#open(scope, viewer);
+    open.lookers.add(viewer);
+    this.#byViewer.set(viewer, scope);
     return open;
   }
 
-  of(looker: number): PartWorld | undefined {
-    return this.#bySight.get(this.#byLooker.get(looker) ?? '');
+  of(viewer: number): RestrictedContext | undefined {
+    return this.#byScope.get(this.#byViewer.get(viewer) ?? '');
   }
 
-  leave(looker: number): void {
-    const sight = this.#byLooker.get(looker) ?? '';
-    const open = this.#bySight.get(sight);
-    this.#byLooker.delete(looker);
-    open?.lookers.delete(looker);
+  leave(viewer: number): void {
+    const scope = this.#byViewer.get(viewer) ?? '';
+    const open = this.#byScope.get(scope);
+    this.#byViewer.delete(viewer);
+    open?.lookers.delete(viewer);
     if (open === undefined || open.lookers.size > 0) return;
-    this.#bySight.delete(sight);
+    this.#byScope.delete(scope);
     open.end();
   }
 
   /**
    * Creates the model for a visibility scope. Registers the viewer `first` beforehand, as `create` connects at once.
    */
-  #open(sight: string, first: number): OpenWorld {
+  #open(scope: string, first: number): SharedContext {
     const lookers = new Set([first]);
     const open = { lookers, ...this.create(() => lookers.values().next().value) };
-    this.#bySight.set(sight, open);
+    this.#byScope.set(scope, open);
     return open;
   }
 }

@@ -2,36 +2,36 @@
 import { failureText } from '../control/failure-text.js';
 import type { ViewClock } from '../control/wish.js';
 import { sameValue } from '../model/same-value.js';
-import { askedPart } from './asked-part.js';
-import type { LivePart } from './live-part.js';
+import { createAsyncSubscription } from './asked-part.js';
+import type { BrowserSubscription } from './live-part.js';
 
-export interface Polled {
+export interface PollResult {
   /** Error message of the latest poll. Empty if it succeeded. */
   readonly error: string;
 }
 
 /** The pause is at least this multiple of the last poll's duration, so polling takes at most a tenth of the time. */
-const PAUSE_SHARE = 10;
+const PAUSE_FACTOR = 10;
 
-/** Creates a polling subscription. `ask` receives the previous value. `nothing` is used if the first poll fails. */
-export function polledPart<Value extends Polled>(
+/** Creates a polling subscription. `poll` receives the previous value. `fallback` is used if the first poll fails. */
+export function createPollingSubscription<Value extends PollResult>(
   { clock, everyMs }: { readonly clock: ViewClock; readonly everyMs: number },
-  ask: (before: Value | undefined, signal: AbortSignal) => Promise<Value>,
-  nothing: Value,
-): LivePart {
-  return askedPart<Value>(async (show, signal) => {
+  poll: (before: Value | undefined, signal: AbortSignal) => Promise<Value>,
+  fallback: Value,
+): BrowserSubscription {
+  return createAsyncSubscription<Value>(async (show, signal) => {
     let last: Value | undefined;
     while (!signal.aborted) {
-      const askedAtMs = clock.unixMs();
+      const startMs = clock.unixMs();
       try {
-        const value = await ask(last, signal);
+        const value = await poll(last, signal);
         if (!sameValue(last, value)) last = value;
       } catch (error) {
         if (signal.aborted) return;
-        last = { ...(last ?? nothing), error: failureText(error) };
+        last = { ...(last ?? fallback), error: failureText(error) };
       }
       if (last !== undefined) show(last);
-      await clock.pause(Math.max(everyMs, PAUSE_SHARE * (clock.unixMs() - askedAtMs)), signal);
+      await clock.pause(Math.max(everyMs, PAUSE_FACTOR * (clock.unixMs() - startMs)), signal);
     }
   });
 }

@@ -3,9 +3,9 @@ import { z } from 'zod';
 import { isRejection } from '../../base/rejection.js';
 import { parseJsonText } from '../../wire/json.js';
 
-const MOST_TEXT = 4_096;
+const MAX_TEXT_LENGTH = 4_096;
 
-const text = z.string().max(MOST_TEXT);
+const text = z.string().max(MAX_TEXT_LENGTH);
 const count = z.int().min(0);
 const names = z.array(text).max(100);
 const table = z.enum(['agents', 'frameworks', 'tasks', 'offers', 'roles']);
@@ -95,19 +95,19 @@ const message = z.discriminatedUnion('type', [
   z.object({ type: z.literal('resize'), id, columns: cells, rows: cells }),
 ]);
 
-export type KnownMessage = z.infer<typeof message>;
-export type KnownPart = z.infer<typeof part>;
-export type KnownQuestion = z.infer<typeof question>;
+export type ValidatedBrowserMessage = z.infer<typeof message>;
+export type ValidatedSubscriptionRequest = z.infer<typeof part>;
+export type ValidatedBrowserRequest = z.infer<typeof question>;
 
 /** Parses a client message. Returns undefined if it is malformed or of an unknown type. */
-export function readTabMessage(json: string): KnownMessage | undefined {
+export function parseBrowserMessage(json: string): ValidatedBrowserMessage | undefined {
   // `JSON.parse` would lose precision on the nanosecond timestamps of maintenance windows.
   const value = parseJsonText(json);
   return isRejection(value) ? undefined : message.safeParse(value).data;
 }
 
 /** Extracts the ID of an invalid request, so that the client gets an error instead of waiting. */
-export function questionIdOf(json: string): number | undefined {
+export function parseRequestId(json: string): number | undefined {
   const value = parseJsonText(json);
   return isRejection(value) ? undefined : z.object({ type: z.literal('ask'), id }).safeParse(value).data?.id;
 }

@@ -1,10 +1,10 @@
 /** Reference-counted table views. Clients with the same order and filter share one, as each view indexes every row. */
 import type { RowOf, TableName } from '../facts/rows.js';
-import type { ClusterModel, Order, SortedView } from '../model/cluster-model.js';
+import type { ClusterModel, SortOrder, SortedView } from '../model/cluster-model.js';
 
-const PROBLEMS_FIRST: Order = { column: 'problem', descending: false };
+const PROBLEMS_FIRST: SortOrder = { column: 'problem', descending: false };
 
-export interface Picture<Name extends TableName> {
+export interface SharedViewHandle<Name extends TableName> {
   readonly view: Pick<SortedView<RowOf[Name]>, 'version' | 'size' | 'order' | 'filter' | 'filterError' | 'window'>;
   /** Releases the view. Call exactly once, when it is no longer needed. */
   release(): void;
@@ -19,7 +19,7 @@ export class SharedViews {
     return this.#open.size;
   }
 
-  take<Name extends TableName>(table: Name, order: Order = PROBLEMS_FIRST, filter = ''): Picture<Name> {
+  take<Name extends TableName>(table: Name, order: SortOrder = PROBLEMS_FIRST, filter = ''): SharedViewHandle<Name> {
     const key = JSON.stringify([table, order.column, order.descending, filter]);
     let open = this.#open.get(key);
     if (open === undefined) {

@@ -6,12 +6,12 @@
 import type { ViewClock } from '../control/wish.js';
 import type { ClusterModel } from '../model/cluster-model.js';
 import { type MasterMessage, PROTOCOL_VERSION, UPDATES_PER_SECOND } from '../web/protocol.js';
-import type { TabWorld } from './live-part.js';
-import { Tab } from './tab.js';
+import type { BrowserClientContext } from './live-part.js';
+import { BrowserClient } from './tab.js';
 
-export interface TabDeskOptions {
+export interface BrowserClientManagerOptions {
   /** Returns the context for a client, restricted to its user's permissions. */
-  readonly worldOf: (tab: number) => TabWorld;
+  readonly worldOf: (tab: number) => BrowserClientContext;
   /** Returns all existing models. Each is ticked, even if no client is using it. */
   readonly models: () => Iterable<ClusterModel>;
   readonly clock: ViewClock;
@@ -24,11 +24,11 @@ export interface TabDeskOptions {
 }
 
 /** Heartbeat interval. A client that receives no updates treats its connection as lost. */
-const BEAT_MS = 1_000;
-export const TURN_MS = 1_000 / UPDATES_PER_SECOND;
+const HEARTBEAT_MS = 1_000;
+export const UPDATE_INTERVAL_MS = 1_000 / UPDATES_PER_SECOND;
 
-interface Seat {
-  readonly tab: Tab;
+interface ClientSlot {
+  readonly tab: BrowserClient;
   readonly model: ClusterModel;
   /** Whether an update is in flight. */
   sent: boolean;
@@ -37,42 +37,42 @@ interface Seat {
   toldAtMs: number;
 }
 
-export class TabDesk {
-  readonly #options: TabDeskOptions;
-  readonly #seats = new Map<number, Seat>();
+export class BrowserClientManager {
+  readonly #options: BrowserClientManagerOptions;
+  readonly #slots = new Map<number, ClientSlot>();
 
-  constructor(options: TabDeskOptions) {
+  constructor(options: BrowserClientManagerOptions) {
     this.#options = options;
   }
 
   get size(): number {
-    return this.#seats.size;
+    return this.#slots.size;
   }
 
   open(id: number): void {
     const { onRetry, version, worldOf } = this.#options;
     const world = worldOf(id);
-    const tab = new Tab({ world, onRetry: () => onRetry(id), say: (message) => this.#say(id, message) });
-    this.#seats.set(id, { tab, model: world.model, sent: false, isDue: false, toldAtMs: 0 });
-    void this.#say(id, { type: 'hello', protocol: PROTOCOL_VERSION, version });
+    const tab = new BrowserClient({ world, onRetry: () => onRetry(id), say: (message) => this.#send(id, message) });
+    this.#slots.set(id, { tab, model: world.model, sent: false, isDue: false, toldAtMs: 0 });
+    void this.#send(id, { type: 'hello', protocol: PROTOCOL_VERSION, version });
   }
 
   /** Handles a message from client `id`. */
   take(id: number, text: string): void {
-    const seat = this.#seats.get(id);
-    if (seat !== undefined) this.#guard(id, () => seat.tab.take(text) && this.#tell(id, seat));
+    const slot = this.#slots.get(id);
+    if (slot !== undefined) this.#guard(id, () => slot.tab.take(text) && this.#sendUpdate(id, slot));
   }
 
   close(id: number): void {
-    this.#seats.get(id)?.tab.close();
-    this.#seats.delete(id);
+    this.#slots.get(id)?.tab.close();
+    this.#slots.delete(id);
   }
 
   /** Ticks the models and sends pending updates. Call every `TURN_MS`. */
   turn(): void {
     const { clock, models } = this.#options;
     for (const model of models()) model.tick(clock.unixMs());
-    for (const [id, seat] of this.#seats) this.#guard(id, () => this.#tell(id, seat));
+    for (const [id, slot] of this.#slots) this.#guard(id, () => this.#sendUpdate(id, slot));
   }
 
   #guard(id: number, serve: () => void): void {
@@ -84,15 +84,15 @@ export class TabDesk {
     }
   }
 
-  #tell(id: number, seat: Seat): void {
-    seat.isDue = seat.sent;
-    if (seat.sent) return;
-    const { model } = seat;
+  #sendUpdate(id: number, slot: ClientSlot): void {
+    slot.isDue = slot.sent;
+    if (slot.sent) return;
+    const { model } = slot;
     const nowMs = this.#options.clock.unixMs();
-    const parts = seat.tab.update();
-    if (parts === undefined && nowMs - seat.toldAtMs < BEAT_MS) return;
-    seat.sent = true;
-    seat.toldAtMs = nowMs;
+    const parts = slot.tab.update();
+    if (parts === undefined && nowMs - slot.toldAtMs < HEARTBEAT_MS) return;
+    slot.sent = true;
+    slot.toldAtMs = nowMs;
     const { connection } = model;
     const update: MasterMessage = {
       type: 'update',
@@ -100,13 +100,13 @@ export class TabDesk {
       heard: connection.kind === 'live' ? model.masterTime(connection.lastEventUnixMs) : null,
       ...(parts === undefined ? {} : { parts }),
     };
-    void this.#say(id, update).then(() => {
-      seat.sent = false;
-      if (seat.isDue && this.#seats.has(id)) this.#guard(id, () => this.#tell(id, seat));
+    void this.#send(id, update).then(() => {
+      slot.sent = false;
+      if (slot.isDue && this.#slots.has(id)) this.#guard(id, () => this.#sendUpdate(id, slot));
     });
   }
 
-  #say(id: number, message: MasterMessage): Promise<void> {
+  #send(id: number, message: MasterMessage): Promise<void> {
     return this.#options.send(id, JSON.stringify(message));
   }
 }

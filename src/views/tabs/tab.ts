@@ -4,60 +4,60 @@
  */
 import { MesoError, messageOf } from '../../base/error.js';
 import { failureText } from '../control/failure-text.js';
-import { type MasterMessage, MOST_PARTS, type PartUpdate, type Refusal } from '../web/protocol.js';
-import { answer } from './answers.js';
-import { createPart } from './create-part.js';
-import type { LivePart, TabWorld } from './live-part.js';
-import { changesOf, type PartValue } from './part-changes.js';
-import { type KnownMessage, type KnownPart, type KnownQuestion, questionIdOf, readTabMessage } from './read-message.js';
+import { type MasterMessage, MAX_SUBSCRIPTIONS, type SubscriptionPatch, type RequestErrorInfo } from '../web/protocol.js';
+import { handleBrowserRequest } from './answers.js';
+import { createSubscription } from './create-part.js';
+import type { BrowserSubscription, BrowserClientContext } from './live-part.js';
+import { diffSubscriptionValue, type SubscriptionValue } from './part-changes.js';
+import { type ValidatedBrowserMessage, type ValidatedSubscriptionRequest, type ValidatedBrowserRequest, parseRequestId, parseBrowserMessage } from './read-message.js';
 import { type ShellRequest, TaskShell } from './task-shell.js';
 
 /** Maximum number of concurrent requests per client. */
-const MOST_QUESTIONS = 32;
-const MOST_SHELLS = 4;
+const MAX_PENDING_REQUESTS = 32;
+const MAX_SHELLS = 4;
 
-interface OpenPart {
-  readonly part: LivePart;
+interface OpenSubscription {
+  readonly part: BrowserSubscription;
   /** The value last sent to the client. */
-  told: PartValue | undefined;
+  told: SubscriptionValue | undefined;
 }
 
-export interface TabOptions {
-  readonly world: TabWorld;
+export interface BrowserClientOptions {
+  readonly world: BrowserClientContext;
   /** Sends a message immediately, outside the update cycle. Resolves once it is flushed. */
   readonly say: (message: MasterMessage) => Promise<void>;
   /** Called when the client requests an immediate reconnection to the leader. */
   readonly onRetry: () => void;
 }
 
-export class Tab {
-  readonly #options: TabOptions;
-  readonly #parts = new Map<number, OpenPart>();
-  readonly #questions = new Map<number, AbortController>();
+export class BrowserClient {
+  readonly #options: BrowserClientOptions;
+  readonly #subscriptions = new Map<number, OpenSubscription>();
+  readonly #requests = new Map<number, AbortController>();
   readonly #shells = new Map<number, TaskShell>();
 
-  constructor(options: TabOptions) {
+  constructor(options: BrowserClientOptions) {
     this.#options = options;
   }
 
   /** Handles a client message. Returns whether an update should be sent immediately. */
   take(json: string): boolean {
-    const message = readTabMessage(json);
+    const message = parseBrowserMessage(json);
     if (message === undefined) {
-      const id = questionIdOf(json);
-      if (id !== undefined) this.#refuse(id, new MesoError('BAD_INPUT', 'this master does not know that question'));
+      const id = parseRequestId(json);
+      if (id !== undefined) this.#sendError(id, new MesoError('BAD_INPUT', 'this master does not know that question'));
       return false;
     }
-    return this.#take(message);
+    return this.#dispatch(message);
   }
 
   /** Returns the changes since the last call, by subscription ID. Undefined if nothing changed. */
-  update(): Readonly<Record<string, PartUpdate>> | undefined {
-    const updates: Record<string, PartUpdate> = {};
-    for (const [id, open] of this.#parts) {
+  update(): Readonly<Record<string, SubscriptionPatch>> | undefined {
+    const updates: Record<string, SubscriptionPatch> = {};
+    for (const [id, open] of this.#subscriptions) {
       const value = open.part.value();
       if (value === undefined || value === open.told) continue;
-      const changes = changesOf(open.told, value);
+      const changes = diffSubscriptionValue(open.told, value);
       open.told = value;
       if (changes !== undefined) updates[id] = changes;
     }
@@ -65,22 +65,22 @@ export class Tab {
   }
 
   close(): void {
-    for (const { part } of this.#parts.values()) part.close();
-    for (const question of this.#questions.values()) question.abort();
+    for (const { part } of this.#subscriptions.values()) part.close();
+    for (const request of this.#requests.values()) request.abort();
     for (const shell of this.#shells.values()) shell.close();
     this.#shells.clear();
-    this.#parts.clear();
-    this.#questions.clear();
+    this.#subscriptions.clear();
+    this.#requests.clear();
   }
 
-  #take(message: KnownMessage): boolean {
+  #dispatch(message: ValidatedBrowserMessage): boolean {
     switch (message.type) {
       case 'open':
         this.#open(message.id, message.part);
         return true;
       case 'close':
-        this.#parts.get(message.id)?.part.close();
-        this.#parts.delete(message.id);
+        this.#subscriptions.get(message.id)?.part.close();
+        this.#subscriptions.delete(message.id);
         this.#shells.get(message.id)?.close();
         return false;
       case 'shell':
@@ -93,10 +93,10 @@ export class Tab {
         this.#shells.get(message.id)?.resize(message);
         return false;
       case 'ask':
-        void this.#answer(message.id, message.question);
+        void this.#handleRequest(message.id, message.question);
         return false;
       case 'forget':
-        this.#questions.get(message.id)?.abort();
+        this.#requests.get(message.id)?.abort();
         return false;
       case 'retry':
         this.#options.onRetry();
@@ -104,53 +104,53 @@ export class Tab {
     }
   }
 
-  #open(id: number, request: KnownPart): void {
-    const open = this.#parts.get(id);
+  #open(id: number, request: ValidatedSubscriptionRequest): void {
+    const open = this.#subscriptions.get(id);
     if (open?.part.change?.(request) === true) return;
     open?.part.close();
-    if (open === undefined && this.#parts.size >= MOST_PARTS) return;
+    if (open === undefined && this.#subscriptions.size >= MAX_SUBSCRIPTIONS) return;
     // The client keeps its old value for this ID, so that value remains the base of the next patch.
-    this.#parts.set(id, { part: createPart(this.#options.world, request), told: open?.told });
+    this.#subscriptions.set(id, { part: createSubscription(this.#options.world, request), told: open?.told });
   }
 
   async #openShell(request: ShellRequest): Promise<void> {
     const { world, say } = this.#options;
     const { id } = request;
-    if (this.#shells.has(id) || this.#shells.size >= MOST_SHELLS) return;
+    if (this.#shells.has(id) || this.#shells.size >= MAX_SHELLS) return;
     const shell = new TaskShell(world, request);
     this.#shells.set(id, shell);
     const end = await shell.run((text) => say({ type: 'output', id, text }));
     if (this.#shells.delete(id)) void say({ type: 'ended', id, ...end });
   }
 
-  async #answer(id: number, question: KnownQuestion): Promise<void> {
-    if (this.#questions.size >= MOST_QUESTIONS) {
-      this.#refuse(id, new MesoError('OVERLOADED', 'this page asks too much at a time'));
+  async #handleRequest(id: number, request: ValidatedBrowserRequest): Promise<void> {
+    if (this.#requests.size >= MAX_PENDING_REQUESTS) {
+      this.#sendError(id, new MesoError('OVERLOADED', 'this page asks too much at a time'));
       return;
     }
-    const asked = new AbortController();
-    this.#questions.set(id, asked);
+    const controller = new AbortController();
+    this.#requests.set(id, controller);
     try {
-      const value = await answer(this.#options.world, question, asked.signal);
-      if (!asked.signal.aborted) void this.#options.say({ type: 'answer', id, value });
+      const value = await handleBrowserRequest(this.#options.world, request, controller.signal);
+      if (!controller.signal.aborted) void this.#options.say({ type: 'answer', id, value });
     } catch (error) {
-      if (!asked.signal.aborted) this.#refuse(id, error);
+      if (!controller.signal.aborted) this.#sendError(id, error);
     } finally {
-      this.#questions.delete(id);
+      this.#requests.delete(id);
     }
   }
 
-  #refuse(id: number, error: unknown): void {
-    void this.#options.say({ type: 'refusal', id, error: refusalOf(error) });
+  #sendError(id: number, error: unknown): void {
+    void this.#options.say({ type: 'refusal', id, error: toRequestError(error) });
   }
 }
 
 /** Error codes for which only the leader's rejection reason is shown. Others keep the message that names the peer. */
-const JUDGED: ReadonlySet<string> = new Set(['BAD_INPUT', 'NOT_FOUND', 'REFUSED']);
+const REJECTION_CODES: ReadonlySet<string> = new Set(['BAD_INPUT', 'NOT_FOUND', 'REFUSED']);
 
-function refusalOf(error: unknown): Refusal {
+function toRequestError(error: unknown): RequestErrorInfo {
   if (!(error instanceof MesoError)) return { code: 'INTERNAL', message: messageOf(error), suggestions: [] };
   const { code, details, suggestions } = error;
-  const reason = JUDGED.has(code) && typeof details.reason === 'string' ? details.reason : failureText(error);
+  const reason = REJECTION_CODES.has(code) && typeof details.reason === 'string' ? details.reason : failureText(error);
   return { code, message: reason, suggestions };
 }

@@ -4,84 +4,84 @@
  */
 import type { RowOf, TableName, TaskRow } from '../facts/rows.js';
 import type { ClusterModel } from '../model/cluster-model.js';
-import { MOST_ROWS, type PartRequest, type TablePart, type TableRequest, type TableRow } from '../web/protocol.js';
-import type { LivePart, TabWorld } from './live-part.js';
-import type { PartValue } from './part-changes.js';
-import { RowWriter } from './row-writer.js';
-import type { Picture, SharedViews } from './shared-views.js';
-import { TaskFolds } from './task-folds.js';
+import { MAX_TABLE_ROWS, type SubscriptionRequest, type TablePayload, type TableRequest, type TableRow } from '../web/protocol.js';
+import type { BrowserSubscription, BrowserClientContext } from './live-part.js';
+import type { SubscriptionValue } from './part-changes.js';
+import { RowSerializer } from './row-writer.js';
+import type { SharedViewHandle, SharedViews } from './shared-views.js';
+import { GroupedTaskView } from './task-folds.js';
 
-export class TableWindow<Name extends TableName> implements LivePart {
+export class TableSubscription<Name extends TableName> implements BrowserSubscription {
   readonly #model: ClusterModel;
   readonly #name: Name;
   readonly #views: SharedViews;
-  #picture: Picture<Name>;
+  #shared: SharedViewHandle<Name>;
   #request: TableRequest;
-  #writer: RowWriter<Name>;
+  #writer: RowSerializer<Name>;
   /** Groups tasks with the same problem. Undefined if grouping is off. */
-  #folds: TaskFolds | undefined;
+  #groups: GroupedTaskView | undefined;
   /** The frozen rows. Undefined unless the window is on hold. */
   #held: readonly TableRow[] | undefined;
-  #value: TablePart | undefined;
+  #value: TablePayload | undefined;
   /** Cache of group rows, keyed by their serialized summary row. */
   #written = new WeakMap<TableRow, TableRow>();
   /** Cache key of `#value`: the view version and table size from which it was built. */
-  #madeOf = '';
+  #cacheKey = '';
 
-  constructor({ model, views }: Pick<TabWorld, 'model' | 'views'>, name: Name, request: TableRequest) {
+  constructor({ model, views }: Pick<BrowserClientContext, 'model' | 'views'>, name: Name, request: TableRequest) {
     this.#model = model;
     this.#views = views;
     this.#name = name;
     this.#request = request;
-    this.#picture = views.take(name, request.order, request.filter);
-    this.#writer = new RowWriter(name, request);
-    this.#folds = this.#openFolds();
+    this.#shared = views.take(name, request.order, request.filter);
+    this.#writer = new RowSerializer(name, request);
+    this.#groups = this.#createGroups();
   }
 
-  change(request: PartRequest): boolean {
+  change(request: SubscriptionRequest): boolean {
     if (request.part !== 'table' || request.table !== this.#name) return false;
     const before = this.#request;
     this.#request = request;
-    const isOther = (name: keyof TableRequest) => JSON.stringify(before[name]) !== JSON.stringify(request[name]);
-    if (isOther('order') || isOther('filter')) {
-      this.#picture.release();
-      this.#picture = this.#views.take(this.#name, request.order, request.filter);
+    const hasChanged = (name: keyof TableRequest) => JSON.stringify(before[name]) !== JSON.stringify(request[name]);
+    if (hasChanged('order') || hasChanged('filter')) {
+      this.#shared.release();
+      this.#shared = this.#views.take(this.#name, request.order, request.filter);
     }
-    if (isOther('columns') || isOther('facts')) this.#writer = new RowWriter(this.#name, request);
-    if (isOther('order') || isOther('filter') || isOther('openFolds')) {
-      this.#folds = this.#openFolds();
+    if (hasChanged('columns') || hasChanged('facts')) this.#writer = new RowSerializer(this.#name, request);
+    if (hasChanged('order') || hasChanged('filter') || hasChanged('openFolds')) {
+      this.#groups = this.#createGroups();
       this.#written = new WeakMap();
     }
     const parts = ['from', 'count', 'order', 'filter', 'columns', 'facts', 'openFolds'] as const;
-    const isSameWindow = !parts.some(isOther);
+    const isSameWindow = !parts.some(hasChanged);
     if (request.hold !== true) this.#held = undefined;
     else if (!isSameWindow || before.hold !== true) this.#held = isSameWindow ? this.#value?.rows : undefined;
-    this.#madeOf = '';
+    this.#cacheKey = '';
     return true;
   }
 
-  value(): PartValue | undefined {
+  value(): SubscriptionValue | undefined {
     const { size: total } = this.#model.tables[this.#name];
     if (total === 0 && !this.#model.hasSnapshot) return undefined;
-    const madeOf = `${this.#picture.view.version} ${total}`;
-    if (this.#value === undefined || this.#madeOf !== madeOf) this.#value = this.#make(total);
-    this.#madeOf = madeOf;
-    return this.#value as unknown as PartValue;
+    const cacheKey = `${this.#shared.view.version} ${total}`;
+    if (this.#value === undefined || this.#cacheKey !== cacheKey) this.#value = this.#make(total);
+    this.#cacheKey = cacheKey;
+    return this.#value as unknown as SubscriptionValue;
   }
 
   close(): void {
-    this.#picture.release();
+    this.#shared.release();
   }
 
-  #make(total: number): TablePart {
-    const { view } = this.#picture;
-    const count = Math.min(this.#request.count, MOST_ROWS);
+  #make(total: number): TablePayload {
+    const { view } = this.#shared;
+    const count = Math.min(this.#request.count, MAX_TABLE_ROWS);
     // If the table shrank below the requested range, show its last rows.
-    const size = this.#folds?.size ?? view.size;
+    const size = this.#groups?.size ?? view.size;
     const from = Math.max(0, Math.min(this.#request.from, size - count));
     const current = this.#window(from, count);
     if (this.#request.hold === true) this.#held ??= current;
-    const rows = this.#held?.map((row) => this.#now(row)) ?? current;
+    const rows = this.#held?.map((row) => this.#latest(row)) ?? current;
     return {
       table: this.#name,
       from,
@@ -97,21 +97,21 @@ export class TableWindow<Name extends TableName> implements LivePart {
   }
 
   /** Creates the task grouping, if requested. It requires the default order, in which problem tasks are adjacent. */
-  #openFolds(): TaskFolds | undefined {
+  #createGroups(): GroupedTaskView | undefined {
     const { openFolds, order } = this.#request;
     if (openFolds === undefined || this.#name !== 'tasks' || order !== undefined) return undefined;
-    return new TaskFolds((this.#picture as unknown as Picture<'tasks'>).view, new Set(openFolds));
+    return new GroupedTaskView((this.#shared as unknown as SharedViewHandle<'tasks'>).view, new Set(openFolds));
   }
 
   #window(from: number, count: number): readonly TableRow[] {
-    if (this.#folds === undefined) return this.#picture.view.window(from, count).map((row) => this.#writer.write(row));
-    return this.#folds.window(from, count).map(({ row, count: tasks }) => {
+    if (this.#groups === undefined) return this.#shared.view.window(from, count).map((row) => this.#writer.write(row));
+    return this.#groups.window(from, count).map(({ row, count: tasks }) => {
       const written = this.#writer.write(row as TaskRow & RowOf[Name]);
-      return tasks === undefined ? written : this.#asFold(written, tasks);
+      return tasks === undefined ? written : this.#asGroupRow(written, tasks);
     });
   }
 
-  #asFold(row: TableRow, tasks: number): TableRow {
+  #asGroupRow(row: TableRow, tasks: number): TableRow {
     const known = this.#written.get(row) ?? {
       ...row,
       fold: { tasks, isOpen: this.#request.openFolds?.includes(row.key) === true },
@@ -121,7 +121,7 @@ export class TableWindow<Name extends TableName> implements LivePart {
   }
 
   /** Returns the current version of a frozen row, or the frozen row itself if its entity was removed. */
-  #now(written: TableRow): TableRow {
+  #latest(written: TableRow): TableRow {
     const row = this.#model.tables[this.#name].get(written.key);
     return row === undefined ? written : this.#writer.write(row);
   }

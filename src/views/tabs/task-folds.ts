@@ -7,7 +7,7 @@ import type { Amounts } from '../facts/amounts.js';
 import type { TaskRow } from '../facts/rows.js';
 import type { SortedView } from '../model/cluster-model.js';
 
-export interface Line {
+export interface GroupedTaskLine {
   readonly row: TaskRow;
   /** Number of tasks that `row` summarizes. Undefined for a single task. */
   readonly count?: number;
@@ -16,21 +16,21 @@ export interface Line {
 interface Group {
   readonly members: readonly TaskRow[];
   /** The summary line. Undefined if the group has only one task. */
-  readonly line: Line | undefined;
+  readonly line: GroupedTaskLine | undefined;
 }
 
 type Tasks = Pick<SortedView<TaskRow>, 'size' | 'version' | 'window'>;
 
 /** Maximum number of problem tasks that are grouped, most severe first. The rest are listed individually. */
-const MOST_TROUBLED = 5_000;
+const MAX_GROUPED_TASKS = 5_000;
 
 /** A grouped view over tasks that are sorted problems first. Unchanged groups keep their object identity. */
-export class TaskFolds {
+export class GroupedTaskView {
   readonly #tasks: Tasks;
   #version = -1;
   #groups: ReadonlyMap<string, Group> = new Map();
-  #troubled = 0;
-  #lines: readonly Line[] = [];
+  #problemCount = 0;
+  #lines: readonly GroupedTaskLine[] = [];
 
   /** `open` holds the keys of the expanded groups, whose tasks are listed below the summary row. */
   constructor(
@@ -41,33 +41,33 @@ export class TaskFolds {
   }
 
   get size(): number {
-    this.#look();
-    return this.#lines.length + this.#tasks.size - this.#troubled;
+    this.#refresh();
+    return this.#lines.length + this.#tasks.size - this.#problemCount;
   }
 
-  window(from: number, count: number): readonly Line[] {
-    this.#look();
-    const folded = this.#lines.slice(from, from + count);
+  window(from: number, count: number): readonly GroupedTaskLine[] {
+    this.#refresh();
+    const grouped = this.#lines.slice(from, from + count);
     const behind = Math.max(0, from - this.#lines.length);
-    const others = this.#tasks.window(this.#troubled + behind, count - folded.length);
-    return [...folded, ...others.map((row) => ({ row }))];
+    const others = this.#tasks.window(this.#problemCount + behind, count - grouped.length);
+    return [...grouped, ...others.map((row) => ({ row }))];
   }
 
   membersOf(key: string): readonly TaskRow[] {
-    this.#look();
+    this.#refresh();
     return this.#groups.get(key)?.members ?? [];
   }
 
-  #look(): void {
+  #refresh(): void {
     const { version } = this.#tasks;
     if (version === this.#version) return;
     this.#version = version;
-    const first = this.#tasks.window(0, MOST_TROUBLED);
+    const first = this.#tasks.window(0, MAX_GROUPED_TASKS);
     const end = first.findIndex(({ severity }) => severity === 'normal');
-    const troubled = end < 0 ? first : first.slice(0, end);
-    this.#troubled = troubled.length;
+    const problemTasks = end < 0 ? first : first.slice(0, end);
+    this.#problemCount = problemTasks.length;
     const groups = new Map<string, TaskRow[]>();
-    for (const row of troubled) {
+    for (const row of problemTasks) {
       const members = groups.get(keyOf(row));
       if (members === undefined) groups.set(keyOf(row), [row]);
       else members.push(row);
@@ -95,7 +95,7 @@ function keyOf(row: TaskRow): string {
   const known = keys.get(row);
   if (known !== undefined) return known;
   const { note, task } = row;
-  const key = JSON.stringify([task.framework_id.value, kindOf(task.task_id.value), task.state, note]);
+  const key = JSON.stringify([task.framework_id.value, taskIdPattern(task.task_id.value), task.state, note]);
   keys.set(row, key);
   return key;
 }
@@ -104,7 +104,7 @@ function keyOf(row: TaskRow): string {
 const VARIABLE = /\d|^[a-f]{4,}$/i;
 
 /** Returns a task ID's pattern: `web.*` for `web.11d0`, `job*` for `job42`, or `*` if it has no constant prefix. */
-export function kindOf(taskId: string): string {
+export function taskIdPattern(taskId: string): string {
   for (const { 0: part, index } of taskId.matchAll(/[^._:/-]+/g)) {
     if (!VARIABLE.test(part)) continue;
     return `${index === 0 ? (/^[a-z]+(?=\d+$)/i.exec(part)?.[0] ?? '') : taskId.slice(0, index)}*`;
@@ -118,7 +118,7 @@ function sumOf(key: string, members: readonly TaskRow[]): TaskRow {
   const common = <Value>(of: (row: TaskRow) => Value): Value | undefined =>
     members.every((row) => of(row) === of(newest)) ? of(newest) : undefined;
   const sum = (name: keyof Amounts) => members.reduce((total, { task }) => total + (task.resources?.[name] ?? 0), 0);
-  const kind = kindOf(newest.task.task_id.value);
+  const kind = taskIdPattern(newest.task.task_id.value);
   const agents = new Set(members.map(({ task }) => task.agent_id?.value)).size;
   return {
     ...newest,

@@ -5,18 +5,18 @@
 
 import { MesoError } from '../../base/error.js';
 import { randomUuid } from '../../base/system/random.js';
-import { type AgentPlace, reachAgent } from '../../client/agent-place.js';
+import { type AgentEndpoint, withAgentAccess } from '../../client/agent-place.js';
 import { openOutput, SessionInput } from '../../client/container-session.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isTerminal } from '../../wire/task-state.js';
 import { failureText } from '../control/failure-text.js';
-import { findThing } from '../control/find-thing.js';
+import { findEntity } from '../control/find-thing.js';
 import { findSandbox } from '../control/sandbox-place.js';
-import { taskStateWord } from '../facts/task.js';
-import { containerOf } from '../facts/task-detail.js';
+import { taskStateLabel } from '../facts/task.js';
+import { taskContainerId } from '../facts/task-detail.js';
 import type { TerminalSize } from '../web/protocol.js';
-import type { TabWorld } from './live-part.js';
-import { untilLoaded } from './task-parts.js';
+import type { BrowserClientContext } from './live-part.js';
+import { waitForTaskRow } from './task-parts.js';
 
 export interface ShellRequest extends TerminalSize {
   readonly id: number;
@@ -24,43 +24,43 @@ export interface ShellRequest extends TerminalSize {
   readonly task: string;
 }
 
-export interface ShellEnd {
+export interface ShellExit {
   readonly status: number | null;
   readonly note: string;
 }
 
-interface Place {
-  readonly agent: AgentPlace;
+interface ShellTarget {
+  readonly agent: AgentEndpoint;
   readonly containerId: mesos.ContainerID;
 }
 
 const VARIABLES = { TERM: 'xterm-256color', LC_CTYPE: 'C.UTF-8' };
 
 export class TaskShell {
-  readonly #over = new AbortController();
-  readonly #world: TabWorld;
+  readonly #abort = new AbortController();
+  readonly #context: BrowserClientContext;
   readonly #task: string;
   #size: TerminalSize;
   #input: SessionInput | undefined;
 
-  constructor(world: TabWorld, { task, columns, rows }: ShellRequest) {
-    this.#world = world;
+  constructor(context: BrowserClientContext, { task, columns, rows }: ShellRequest) {
+    this.#context = context;
     this.#task = task;
     this.#size = { columns, rows };
   }
 
   /** Runs the shell and resolves to its exit status. Never rejects. Waits for `show` before reading more output. */
-  async run(show: (text: string) => Promise<void>): Promise<ShellEnd> {
+  async run(show: (text: string) => Promise<void>): Promise<ShellExit> {
     try {
-      const place = await this.#find();
-      const agent = reachAgent(this.#world.client, place.agent);
-      const output = await openOutput(agent, this.#launch(place.containerId), this.#over.signal);
-      this.#input = new SessionInput(agent, place.containerId);
+      const target = await this.#find();
+      const agent = withAgentAccess(this.#context.client, target.agent);
+      const output = await openOutput(agent, this.#launch(target.containerId), this.#abort.signal);
+      this.#input = new SessionInput(agent, target.containerId);
       const decoder = new TextDecoder();
       for await (const { data } of output) await show(decoder.decode(data, { stream: true }));
-      return { status: await this.#status(place), note: '' };
+      return { status: await this.#status(target), note: '' };
     } catch (error) {
-      return { status: null, note: this.#over.signal.aborted ? 'closed' : failureText(error) };
+      return { status: null, note: this.#abort.signal.aborted ? 'closed' : failureText(error) };
     } finally {
       this.#input?.close();
     }
@@ -77,19 +77,19 @@ export class TaskShell {
 
   /** Closes the session, which makes the agent kill the shell. */
   close(): void {
-    this.#over.abort();
+    this.#abort.abort();
   }
 
   /** Locates the task's agent and picks a nested container ID. Throws REFUSED if the task is not running. */
-  async #find(): Promise<Place> {
-    const { signal } = this.#over;
-    await untilLoaded(this.#world, this.#task, signal);
-    const { client, model } = this.#world;
+  async #find(): Promise<ShellTarget> {
+    const { signal } = this.#abort;
+    await waitForTaskRow(this.#context, this.#task, signal);
+    const { client, model } = this.#context;
     const row = model.tables.tasks.get(this.#task);
-    const match = await findThing(client, { table: 'tasks', key: this.#task }, signal);
-    const parent = containerOf(match);
+    const match = await findEntity(client, { table: 'tasks', key: this.#task }, signal);
+    const parent = taskContainerId(match);
     if (row === undefined || parent === undefined || isTerminal(row.task.state))
-      throw new MesoError('REFUSED', `the task does not run: it is ${taskStateWord(match.task?.state ?? 'gone')}`);
+      throw new MesoError('REFUSED', `the task does not run: it is ${taskStateLabel(match.task?.state ?? 'gone')}`);
     return { agent: findSandbox(model, row).agent, containerId: { value: randomUuid(), parent } };
   }
 
@@ -104,11 +104,11 @@ export class TaskShell {
   }
 
   /** Returns the shell's exit code (128 + N for signal N), or null if the agent no longer has it. */
-  async #status({ agent, containerId }: Place): Promise<number | null> {
-    const client = this.#world.connect(agent);
+  async #status({ agent, containerId }: ShellTarget): Promise<number | null> {
+    const client = this.#context.connect(agent);
     try {
       const call = { type: 'WAIT_CONTAINER' as const, wait_container: { container_id: containerId } };
-      const status = (await client.call(call, this.#over.signal)).wait_container?.exit_status;
+      const status = (await client.call(call, this.#abort.signal)).wait_container?.exit_status;
       if (status === undefined) return null;
       return (status & 0x7f) === 0 ? status >> 8 : 128 + (status & 0x7f);
     } finally {

@@ -3,7 +3,7 @@
  * one cell if space allows, so that it is visible. Pure.
  */
 
-export interface BarPart {
+export interface BarSegment {
   /** The segment's fraction of the whole bar, from 0 to 1. */
   readonly part: number;
   readonly ascii: string;
@@ -20,7 +20,7 @@ export function allocationBar(options: {
   readonly cells: number;
   readonly unicode: boolean;
 }): string {
-  const parts: readonly BarPart[] = [
+  const parts: readonly BarSegment[] = [
     { part: options.allocated, ascii: '#', block: '█' },
     { part: options.offered, ascii: '=', block: '▒' },
     { part: options.others ?? 0, ascii: '-', block: '░' },
@@ -33,7 +33,7 @@ export function usageBar(part: number, cells: number, unicode: boolean): string 
   return stackedBar([{ part, ascii: '#', block: '█' }], cells, unicode);
 }
 
-export function stackedBar(parts: readonly BarPart[], cells: number, unicode: boolean): string {
+export function stackedBar(parts: readonly BarSegment[], cells: number, unicode: boolean): string {
   let left = cells;
   let bar = '';
   parts.forEach(({ part, ascii, block }, index) => {
@@ -77,7 +77,7 @@ export function sparkline(
   options: { readonly cells: number; readonly unicode: boolean; readonly top?: number },
 ): string {
   const steps = options.unicode ? BLOCK_STEPS : ASCII_STEPS;
-  const points = intoCells(series, options.cells);
+  const points = downsample(series, options.cells);
   const top = options.top ?? Math.max(0, ...points);
   return points
     .map((value) => {
@@ -87,7 +87,7 @@ export function sparkline(
     .join('');
 }
 
-function intoCells(series: readonly number[], cells: number): readonly number[] {
+function downsample(series: readonly number[], cells: number): readonly number[] {
   if (series.length <= cells) return series;
   return Array.from({ length: cells }, (_, cell) => {
     const from = Math.floor((cell * series.length) / cells);

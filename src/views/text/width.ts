@@ -10,31 +10,31 @@ export { sanitize } from '../../base/text/sanitize.js';
 const ELLIPSIS = '…';
 
 /** Returns the width of `text` in terminal cells. `text` must not contain control characters. */
-export function widthOf(text: string): number {
+export function displayWidth(text: string): number {
   return PLAIN_ASCII.test(text) ? text.length : stringWidth(text);
 }
 
 /** Truncates `text` to `width` cells, replacing its middle with an ellipsis. */
-export function cutMiddle(text: string, width: number): string {
-  if (widthOf(text) <= width) return text;
+export function truncateMiddle(text: string, width: number): string {
+  if (displayWidth(text) <= width) return text;
   if (width <= 1) return width === 1 ? ELLIPSIS : '';
   const tail = Math.floor((width - 1) / 2);
   return `${takeCells(text, width - 1 - tail)}${ELLIPSIS}${takeLastCells(text, tail)}`;
 }
 
 /** Truncates `text` to `width` cells, replacing its end with an ellipsis. */
-export function cutEnd(text: string, width: number): string {
-  if (widthOf(text) <= width) return text;
+export function truncateEnd(text: string, width: number): string {
+  if (displayWidth(text) <= width) return text;
   if (width <= 1) return width === 1 ? ELLIPSIS : '';
   return `${takeCells(text, width - 1)}${ELLIPSIS}`;
 }
 
 export function padEndTo(text: string, width: number): string {
-  return text + ' '.repeat(Math.max(0, width - widthOf(text)));
+  return text + ' '.repeat(Math.max(0, width - displayWidth(text)));
 }
 
 export function padStartTo(text: string, width: number): string {
-  return ' '.repeat(Math.max(0, width - widthOf(text))) + text;
+  return ' '.repeat(Math.max(0, width - displayWidth(text))) + text;
 }
 
 function takeCells(text: string, width: number): string {
@@ -42,7 +42,7 @@ function takeCells(text: string, width: number): string {
   let taken = '';
   let cells = 0;
   for (const { segment } of segmentsOf(text)) {
-    cells += widthOf(segment);
+    cells += displayWidth(segment);
     if (cells > width) break;
     taken += segment;
   }
@@ -55,7 +55,7 @@ function takeLastCells(text: string, width: number): string {
   let taken = '';
   let cells = 0;
   for (const segment of segments.reverse()) {
-    cells += widthOf(segment);
+    cells += displayWidth(segment);
     if (cells > width) break;
     taken = segment + taken;
   }

@@ -11,9 +11,9 @@
 import { EventEmitter } from 'node:events';
 
 /** First placeholder code point, in a Unicode private use area that has more characters than a terminal has rows. */
-const FIRST_MARK = 0xf0000;
+const FIRST_PLACEHOLDER = 0xf0000;
 
-export class FramePort extends EventEmitter {
+export class InkFrameSink extends EventEmitter {
   readonly isTTY = false;
   readonly writable = true;
   /** Each row contains only its one-character placeholder. */
@@ -30,7 +30,7 @@ export class FramePort extends EventEmitter {
   /** Registers `line` for the next frame and returns its placeholder character. */
   place(line: string): string {
     this.#placed.push(line);
-    return String.fromCodePoint(FIRST_MARK + this.#placed.length - 1);
+    return String.fromCodePoint(FIRST_PLACEHOLDER + this.#placed.length - 1);
   }
 
   /** Receives one frame. Ink writes an empty string only to wait for a flush, so that is ignored. */
@@ -38,7 +38,7 @@ export class FramePort extends EventEmitter {
     if (text !== '') {
       const placed = this.#placed;
       this.#placed = [];
-      this.#onFrame(text.split('\n').map((mark) => placed[(mark.codePointAt(0) ?? 0) - FIRST_MARK] ?? ''));
+      this.#onFrame(text.split('\n').map((mark) => placed[(mark.codePointAt(0) ?? 0) - FIRST_PLACEHOLDER] ?? ''));
     }
     if (done !== undefined) queueMicrotask(done);
     return true;

@@ -1,14 +1,14 @@
 /**
- * Renders lines with Ink, one text node per line, and gets whole frames back through `FramePort`. This is the only
+ * Renders lines with Ink, one text node per line, and gets whole frames back through `InkFrameSink`. This is the only
  * module that imports Ink. Loading takes half a second, so it is imported lazily, by full-screen commands only.
  *
- * Each line is a `Transform` of a blank text that yields a placeholder (see `FramePort`). Ink caches the measurement of
+ * Each line is a `Transform` of a blank text that yields a placeholder (see `InkFrameSink`). Ink caches the measurement of
  * every text forever, so a text that contains a clock would leak memory in a process that runs for weeks. The layout is
  * one row per line at any terminal size, so nothing needs measuring.
  */
 import { Box, render, Text, Transform } from 'ink';
 import { memo } from 'react';
-import { FramePort } from './frame-port.js';
+import { InkFrameSink } from './frame-port.js';
 
 export interface InkCanvas {
   /** Renders synchronously and passes the frame to `onFrame`. */
@@ -18,7 +18,7 @@ export interface InkCanvas {
 
 interface LineProps {
   readonly text: string;
-  readonly port: FramePort;
+  readonly port: InkFrameSink;
 }
 
 const Line = memo(function Line({ text, port }: LineProps) {
@@ -29,7 +29,7 @@ const Line = memo(function Line({ text, port }: LineProps) {
   );
 });
 
-function App({ lines, port }: { readonly lines: readonly string[]; readonly port: FramePort }) {
+function App({ lines, port }: { readonly lines: readonly string[]; readonly port: InkFrameSink }) {
   return (
     <Box flexDirection="column">
       {lines.map((text, row) => (
@@ -41,7 +41,7 @@ function App({ lines, port }: { readonly lines: readonly string[]; readonly port
 }
 
 export function createInkCanvas(onFrame: (lines: readonly string[]) => void): InkCanvas {
-  const port = new FramePort(onFrame);
+  const port = new InkFrameSink(onFrame);
   const ink = render(<App lines={[]} port={port} />, {
     stdout: port as unknown as NodeJS.WriteStream,
     debug: true,

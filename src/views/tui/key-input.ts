@@ -3,7 +3,7 @@
  * that recurs faster than a person can type is marked as auto-repeat, so that redraws can be throttled.
  */
 import { flushKeys, NO_PENDING_KEYS, type PendingKeys, parseKeys } from './parse-keys.js';
-import type { Schedule } from './schedule.js';
+import type { TuiTimers } from './schedule.js';
 import type { Key } from './ui.js';
 
 export interface KeyPress {
@@ -21,13 +21,13 @@ const MAX_KEYS_AT_ONCE = 32;
 const REPEAT_MS = 80;
 
 export class KeyInput {
-  readonly #schedule: Schedule;
+  readonly #schedule: TuiTimers;
   readonly #onPress: (press: KeyPress) => void;
   #pending: PendingKeys = NO_PENDING_KEYS;
   #cancelFlush: (() => void) | undefined;
   #last: { readonly identity: string; readonly atMs: number } | undefined;
 
-  constructor(schedule: Schedule, onPress: (press: KeyPress) => void) {
+  constructor(schedule: TuiTimers, onPress: (press: KeyPress) => void) {
     this.#schedule = schedule;
     this.#onPress = onPress;
   }
@@ -54,7 +54,7 @@ export class KeyInput {
 
   #deliver(keys: readonly Key[]): void {
     const nowMs = this.#schedule.nowMs();
-    for (const key of markedAsRun(condensed(keys))) {
+    for (const key of markedAsRun(condenseKeyRuns(keys))) {
       const identity = identityOf(key);
       const isRepeat =
         this.#last !== undefined && this.#last.identity === identity && nowMs - this.#last.atMs < REPEAT_MS;
@@ -65,7 +65,7 @@ export class KeyInput {
 }
 
 /** Turns long runs of text into a paste and truncates other long runs, so a flood of keys cannot delay later input. */
-export function condensed(keys: readonly Key[]): readonly Key[] {
+export function condenseKeyRuns(keys: readonly Key[]): readonly Key[] {
   if (keys.length <= MAX_KEYS_AT_ONCE) return keys;
   const kept: Key[] = [];
   for (let from = 0, to = 0; from < keys.length; from = to) {

@@ -3,7 +3,7 @@
  * newest pending frame is kept, so a slow connection drops frames instead of lagging.
  */
 import { diffFrame } from './diff-frame.js';
-import type { Schedule } from './schedule.js';
+import type { TuiTimers } from './schedule.js';
 
 /** The output stream to which frames are written. */
 export interface PaintTarget {
@@ -18,7 +18,7 @@ const MIN_INTERVAL_MS = 33;
 
 export class Painter {
   readonly #target: PaintTarget;
-  readonly #schedule: Schedule;
+  readonly #schedule: TuiTimers;
   /** The frame currently on the terminal. Undefined if unknown. */
   #shown: readonly string[] | undefined;
   #next: readonly string[] | undefined;
@@ -27,7 +27,7 @@ export class Painter {
   #isWaiting = false;
   #isPaused = false;
 
-  constructor(target: PaintTarget, schedule: Schedule) {
+  constructor(target: PaintTarget, schedule: TuiTimers) {
     this.#target = target;
     this.#schedule = schedule;
   }
@@ -39,7 +39,7 @@ export class Painter {
   }
 
   /** Exempts the next frame from the rate limit, because it responds to a key press. */
-  hurry(): void {
+  skipThrottle(): void {
     this.#cancel?.();
     this.#cancel = undefined;
     this.#lastPaintMs = Number.NEGATIVE_INFINITY;

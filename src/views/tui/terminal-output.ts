@@ -7,7 +7,7 @@
  */
 import { closeSync, constants, openSync, writeSync } from 'node:fs';
 import type { PaintTarget } from './painter.js';
-import type { Schedule } from './schedule.js';
+import type { TuiTimers } from './schedule.js';
 
 const FIRST_RETRY_MS = 4;
 const MAX_RETRY_MS = 64;
@@ -16,8 +16,8 @@ const CANCEL = '\u0018';
 
 export class TerminalOutput implements PaintTarget {
   readonly #fd: number;
-  readonly #isOurs: boolean;
-  readonly #schedule: Schedule;
+  readonly #ownsFd: boolean;
+  readonly #schedule: TuiTimers;
   readonly #onGone: () => void;
   #pending: Buffer = Buffer.alloc(0);
   #retryMs = FIRST_RETRY_MS;
@@ -27,10 +27,10 @@ export class TerminalOutput implements PaintTarget {
   #stalledSinceMs: number | undefined;
 
   /** `fd` is the terminal's file descriptor. `onGone` is called if a write shows that the terminal has disconnected. */
-  constructor(fd: number, schedule: Schedule, onGone: () => void) {
+  constructor(fd: number, schedule: TuiTimers, onGone: () => void) {
     const own = reopen(fd);
     this.#fd = own ?? fd;
-    this.#isOurs = own !== undefined;
+    this.#ownsFd = own !== undefined;
     this.#schedule = schedule;
     this.#onGone = onGone;
   }
@@ -67,18 +67,18 @@ export class TerminalOutput implements PaintTarget {
     const startedMs = performance.now();
     while (!this.#isGone && !this.#tryWrite() && performance.now() - startedMs < deadlineMs) sleepSync(FIRST_RETRY_MS);
     this.#pending = Buffer.alloc(0);
-    this.#onTaken();
+    this.#notifyDrained();
   }
 
   close(): void {
     this.#cancelRetry?.();
     this.#isGone = true;
-    if (this.#isOurs) closeSync(this.#fd);
+    if (this.#ownsFd) closeSync(this.#fd);
   }
 
   #flush(): void {
     if (this.#tryWrite()) {
-      this.#onTaken();
+      this.#notifyDrained();
       return;
     }
     if (this.#isGone) return;
@@ -90,7 +90,7 @@ export class TerminalOutput implements PaintTarget {
     this.#retryMs = Math.min(MAX_RETRY_MS, this.#retryMs * 2);
   }
 
-  #onTaken(): void {
+  #notifyDrained(): void {
     this.#stalledSinceMs = undefined;
     this.#retryMs = FIRST_RETRY_MS;
     for (const run of this.#waiting.splice(0)) run();

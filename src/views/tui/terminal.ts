@@ -9,11 +9,11 @@
 import { closeSync } from 'node:fs';
 import { isatty, type ReadStream, type WriteStream } from 'node:tty';
 import { MesoError } from '../../base/error.js';
-import type { Schedule } from './schedule.js';
+import type { TuiTimers } from './schedule.js';
 import { TerminalOutput } from './terminal-output.js';
 
 /** The reason why a full-screen program exited, other than an error. */
-export type Ending =
+export type TerminalExitReason =
   | { readonly kind: 'quit' }
   /** Ctrl-C or an external signal. The signal number determines the exit status. */
   | { readonly kind: 'signal'; readonly number: number }
@@ -36,7 +36,7 @@ export interface TerminalHandlers {
    * Returns a line to print on the normal screen after a clean exit. It is written together with the restore sequence,
    * because an ordinary write to a stalled terminal would block forever and prevent signal handling.
    */
-  lastLine?(ending: Ending): string;
+  lastLine?(reason: TerminalExitReason): string;
 }
 
 /** Switches to the alternate screen, hides the cursor and enables bracketed paste. */
@@ -48,7 +48,7 @@ const LEAVE = `\u001b[?2026l${MOUSE_OFF}\u001b[?2004l\u001b[0m\u001b[?7h\u001b[?
 const LEAVE_DEADLINE_MS = 500;
 /** Delay before resuming if SIGTSTP did not stop the process, which happens without a job-control shell. */
 const RESUME_MS = 100;
-const ENDING_SIGNALS = { SIGHUP: 1, SIGINT: 2, SIGQUIT: 3, SIGTERM: 15 } as const;
+const EXIT_SIGNALS = { SIGHUP: 1, SIGINT: 2, SIGQUIT: 3, SIGTERM: 15 } as const;
 const STANDARD_STREAMS = [0, 1, 2];
 const DEFAULT_COLUMNS = 80;
 const DEFAULT_ROWS = 24;
@@ -59,16 +59,16 @@ const DEFAULT_ROWS = 24;
  */
 export async function withTerminal(
   streams: TerminalStreams,
-  schedule: Schedule,
+  schedule: TuiTimers,
   run: (terminal: Terminal) => TerminalHandlers,
-): Promise<Ending> {
+): Promise<TerminalExitReason> {
   const terminal = new Terminal(streams, schedule);
   const onExit = () => terminal.leave();
   process.on('exit', onExit);
   try {
-    const ending = await terminal.start(run);
-    terminal.leave(ending);
-    return terminal.isGone ? { kind: 'gone' } : ending;
+    const reason = await terminal.start(run);
+    terminal.leave(reason);
+    return terminal.isGone ? { kind: 'gone' } : reason;
   } finally {
     terminal.leave();
     process.off('exit', onExit);
@@ -78,19 +78,19 @@ export async function withTerminal(
 export class Terminal {
   readonly output: TerminalOutput;
   readonly #streams: TerminalStreams;
-  readonly #schedule: Schedule;
+  readonly #schedule: TuiTimers;
   readonly #removers: (() => void)[] = [];
   #handlers: TerminalHandlers | undefined;
   /** Ownership state. `lent` means suspended to the parent shell; `used` means handed to a `lend` callback. */
   #state: 'new' | 'ours' | 'lent' | 'used' | 'left' = 'new';
   #hasMouse = false;
-  #end: ((ending: Ending) => void) | undefined;
+  #end: ((reason: TerminalExitReason) => void) | undefined;
   #fail: ((error: unknown) => void) | undefined;
   #cancelResume: (() => void) | undefined;
   #isGone = false;
   readonly #terminals = STANDARD_STREAMS.filter(isatty);
 
-  constructor(streams: TerminalStreams, schedule: Schedule) {
+  constructor(streams: TerminalStreams, schedule: TuiTimers) {
     this.#streams = streams;
     this.#schedule = schedule;
     this.output = new TerminalOutput(streams.stdout.fd, schedule, () => this.#onGone());
@@ -110,8 +110,8 @@ export class Terminal {
   }
 
   /** Makes `withTerminal` resolve with the given reason. Only the first call has an effect. */
-  end(ending: Ending): void {
-    this.#end?.(ending);
+  end(reason: TerminalExitReason): void {
+    this.#end?.(reason);
   }
 
   /** Makes `withTerminal` reject with `error`. */
@@ -124,8 +124,8 @@ export class Terminal {
     if (this.#state === 'ours') this.output.write(on ? MOUSE_ON : MOUSE_OFF);
   }
 
-  start(run: (terminal: Terminal) => TerminalHandlers): Promise<Ending> {
-    return new Promise<Ending>((resolve, reject) => {
+  start(run: (terminal: Terminal) => TerminalHandlers): Promise<TerminalExitReason> {
+    return new Promise<TerminalExitReason>((resolve, reject) => {
       this.#end = resolve;
       this.#fail = reject;
       this.#listen();
@@ -139,7 +139,7 @@ export class Terminal {
     // Windows has neither job control nor SIGTSTP.
     if (this.#state !== 'ours' || process.platform === 'win32') return;
     this.#handlers?.onSuspend();
-    this.#giveBack();
+    this.#restore();
     this.#state = 'lent';
     // Remove the listener, so that the signal's default action stops the process. Signal the whole process group: a
     // parent such as npx or a script must stop too, or the shell would not regain the terminal.
@@ -160,7 +160,7 @@ export class Terminal {
   async lend<T>(use: () => Promise<T>): Promise<T> {
     if (this.#state !== 'ours') throw new MesoError('REFUSED', 'the terminal is in use');
     this.#handlers?.onSuspend();
-    this.#giveBack();
+    this.#restore();
     this.#state = 'used';
     // Keep type-ahead buffered for the callback to read.
     this.#streams.stdin.pause();
@@ -174,14 +174,14 @@ export class Terminal {
     }
   }
 
-  /** Restores the terminal and removes all listeners. `ending` is the reason for a clean exit, if it is one. */
-  leave(ending?: Ending): void {
+  /** Restores the terminal and removes all listeners. `reason` is the reason for a clean exit, if it is one. */
+  leave(reason?: TerminalExitReason): void {
     if (this.#state === 'left') return;
     const wasOurs = this.#state === 'ours';
     this.#cancelResume?.();
     for (const remove of this.#removers.splice(0)) remove();
-    const line = ending === undefined ? undefined : this.#handlers?.lastLine?.(ending);
-    if (wasOurs) this.#giveBack(line === undefined ? '' : `${line}\n`);
+    const line = reason === undefined ? undefined : this.#handlers?.lastLine?.(reason);
+    if (wasOurs) this.#restore(line === undefined ? '' : `${line}\n`);
     this.#state = 'left';
     this.#streams.stdin.pause();
     this.output.close();
@@ -209,7 +209,7 @@ export class Terminal {
     this.#on(stdin, 'end', gone);
     this.#on(stdout, 'error', gone);
     this.#on(stdout, 'resize', () => this.#handlers?.onResize(this.columns, this.rows));
-    for (const [name, number] of Object.entries(ENDING_SIGNALS)) this.#on(process, name, this.#onSignal(number));
+    for (const [name, number] of Object.entries(EXIT_SIGNALS)) this.#on(process, name, this.#onSignal(number));
     this.#on(process, 'SIGTSTP', this.#onStop);
     this.#on(process, 'SIGCONT', () => this.#resume());
     this.#on(process, 'uncaughtException', fail);
@@ -218,11 +218,11 @@ export class Terminal {
 
   /** The first signal starts a clean shutdown. A second exits at once, and the exit handler restores the terminal. */
   #onSignal(number: number): () => void {
-    let hasCome = false;
+    let wasReceived = false;
     return () => {
-      if (this.#state === 'used' && number === ENDING_SIGNALS.SIGINT) return;
-      if (hasCome) process.exit(128 + number);
-      hasCome = true;
+      if (this.#state === 'used' && number === EXIT_SIGNALS.SIGINT) return;
+      if (wasReceived) process.exit(128 + number);
+      wasReceived = true;
       this.end({ kind: 'signal', number });
     };
   }
@@ -241,8 +241,8 @@ export class Terminal {
     this.output.write(this.#hasMouse ? `${ENTER}${MOUSE_ON}` : ENTER);
   }
 
-  #giveBack(lastWords = ''): void {
-    this.output.writeLast(`${LEAVE}${lastWords}`, LEAVE_DEADLINE_MS);
+  #restore(finalText = ''): void {
+    this.output.writeLast(`${LEAVE}${finalText}`, LEAVE_DEADLINE_MS);
     this.#setRaw(false);
   }
 

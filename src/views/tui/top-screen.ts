@@ -5,26 +5,26 @@
  * Invariants: Ctrl-C and terminal disconnects are handled regardless of the screens; all changes since the last frame
  * are coalesced into one redraw; nothing is drawn while a shell has the terminal.
  */
-import type { OutsideWish } from '../control/wish.js';
+import type { IoCommand } from '../control/wish.js';
 import type { ClusterModel } from '../model/cluster-model.js';
 import type { InkCanvas } from './ink-canvas.js';
 import { KeyInput, type KeyPress } from './key-input.js';
 import { Painter } from './painter.js';
 import { type RepaintReason, repaintAt } from './repaint-pace.js';
-import type { Schedule } from './schedule.js';
+import type { TuiTimers } from './schedule.js';
 import type { Terminal, TerminalHandlers } from './terminal.js';
-import type { Key, Ui, Wish } from './ui.js';
+import type { Key, Ui, UiCommand } from './ui.js';
 
 /** Dependencies of `TopScreen`. Commands that do not concern the terminal itself are passed to `onWish`. */
 
 export interface TopScreenOptions {
   readonly terminal: Terminal;
-  readonly schedule: Schedule;
+  readonly schedule: TuiTimers;
   /** This machine's wall clock. */
   readonly unixMs: () => number;
   /** Renders the placeholder frame that is shown until the screens are attached. */
   readonly firstFrame: (columns: number, rows: number) => readonly string[];
-  readonly onWish: (wish: OutsideWish) => void;
+  readonly onCommand: (command: IoCommand) => void;
 }
 
 const SIGINT = 2;
@@ -133,7 +133,7 @@ export class TopScreen {
       return;
     }
     this.#handle(key);
-    if (!isRepeat) this.#painter.hurry();
+    if (!isRepeat) this.#painter.skipThrottle();
     this.repaint(isRepeat ? 'repeat' : 'key');
   }
 
@@ -144,12 +144,12 @@ export class TopScreen {
   }
 
   #handle(key: Key): void {
-    for (const wish of this.#ui?.handleKey(key, this.#options.unixMs()) ?? []) this.#carryOut(wish);
+    for (const command of this.#ui?.handleKey(key, this.#options.unixMs()) ?? []) this.#execute(command);
   }
 
-  #carryOut(wish: Wish): void {
-    const { terminal, onWish } = this.#options;
-    switch (wish.kind) {
+  #execute(command: UiCommand): void {
+    const { terminal, onCommand: onWish } = this.#options;
+    switch (command.kind) {
       case 'quit':
         terminal.end({ kind: 'quit' });
         return;
@@ -157,13 +157,13 @@ export class TopScreen {
         terminal.suspend();
         return;
       case 'mouse':
-        terminal.setMouse(wish.on);
+        terminal.setMouse(command.on);
         return;
       case 'copy':
-        terminal.output.write(copySequence(wish.text));
+        terminal.output.write(copySequence(command.text));
         return;
       default:
-        onWish(wish);
+        onWish(command);
     }
   }
 

@@ -2,7 +2,7 @@
  * The interface between the UI of `top` and its terminal. The UI takes keys and time, and returns frames and commands.
  * It has no access to the terminal, network or clock; the caller draws the frames and executes the commands.
  */
-import type { OutsideWish, WishAnswers } from '../control/wish.js';
+import type { IoCommand, CommandResultListener } from '../control/wish.js';
 import type { TableName } from '../facts/rows.js';
 import type { ClusterModel } from '../model/cluster-model.js';
 
@@ -33,8 +33,8 @@ export type Key =
     };
 
 /** A side effect that the UI requests: either terminal control or other I/O. */
-export type Wish =
-  | OutsideWish
+export type UiCommand =
+  | IoCommand
   | { readonly kind: 'quit' }
   /** Suspends the process (Ctrl-Z). */
   | { readonly kind: 'suspend' }
@@ -72,10 +72,10 @@ export interface Theme {
   readonly unicode: boolean;
 }
 
-export interface Ui extends WishAnswers {
+export interface Ui extends CommandResultListener {
   /** Sets the initial screen, which defaults to the overview. Returns the commands that load its data. */
-  begin(screen: ScreenName): readonly OutsideWish[];
-  handleKey(key: Key, nowUnixMs: number): readonly Wish[];
+  begin(screen: ScreenName): readonly IoCommand[];
+  handleKey(key: Key, nowUnixMs: number): readonly UiCommand[];
   /** Sets the terminal size, keeping the selection visible. */
   resize(columns: number, rows: number): void;
   /** Renders exactly `rows` lines of at most `columns` cells, with SGR sequences but no cursor movement or newlines. */

@@ -4,7 +4,7 @@
  */
 import type { AppDetail, AppRow, JobDetail, JobRow } from '../facts/service-rows.js';
 
-interface FromServices {
+interface ServicesPayloadBase {
   /** Whether the cluster has a services scheduler. If `none`, the other fields are meaningless. */
   readonly services: 'here' | 'none';
   /** Error message of the latest request to the scheduler. Empty if it succeeded. */
@@ -15,11 +15,11 @@ export interface AppsRequest {
   readonly part: 'apps';
   /** Filter by a substring of the app ID or state. Empty matches all apps. */
   readonly text: string;
-  /** Number of rows requested, capped at `MOST_ROWS`. */
+  /** Number of rows requested, capped at `MAX_TABLE_ROWS`. */
   readonly count: number;
 }
 
-export interface AppsPart extends FromServices {
+export interface AppsPayload extends ServicesPayloadBase {
   /** Number of apps that the user may see. */
   readonly total: number;
   /** Number of apps whose desired instances are all ready. */
@@ -36,16 +36,16 @@ export interface AppRequest {
   readonly app: string;
 }
 
-export interface AppPart extends FromServices, Omit<AppDetail, 'row'> {
+export interface AppPayload extends ServicesPayloadBase, Omit<AppDetail, 'row'> {
   /** The app's row. Null if the app does not exist. */
   readonly row: AppRow | null;
-  /** Total number of instances. `rows` contains at most `MOST_ROWS` of them. */
+  /** Total number of instances. `rows` contains at most `MAX_TABLE_ROWS` of them. */
   readonly instanceCount: number;
 }
 
-export interface JobsPart extends FromServices {
+export interface JobsPayload extends ServicesPayloadBase {
   readonly total: number;
-  /** Up to `MOST_ROWS` jobs, starting with those whose last run failed. */
+  /** Up to `MAX_TABLE_ROWS` jobs, starting with those whose last run failed. */
   readonly rows: readonly JobRow[];
 }
 
@@ -54,7 +54,7 @@ export interface JobRequest {
   readonly job: string;
 }
 
-export interface JobPart extends FromServices, Omit<JobDetail, 'row'> {
+export interface JobPayload extends ServicesPayloadBase, Omit<JobDetail, 'row'> {
   /** The job's row. Null if the job does not exist. */
   readonly row: JobRow | null;
 }

@@ -7,10 +7,10 @@ import './style/shell.css';
 import './style/parts.css';
 import './style/table.css';
 import './style/charts.css';
-import { navigate, pathOfOldLink } from './shell/router.js';
+import { navigate, pathOfMesosUiLink } from './shell/router.js';
 import { Shell } from './shell/shell.js';
 
-const wanted = pathOfOldLink(location.hash);
+const wanted = pathOfMesosUiLink(location.hash);
 if (wanted !== undefined) navigate(wanted, true);
 
 const root = document.getElementById('app');

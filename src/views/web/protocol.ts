@@ -16,33 +16,33 @@ import type { Amounts } from '../facts/amounts.js';
 import type { FieldKind } from '../facts/field.js';
 import type { EventRow, Problem, Severity, TableName } from '../facts/rows.js';
 import type { AppChange, JobChange } from '../facts/service-rows.js';
-import type { AppPart, AppRequest, AppsPart, AppsRequest, JobPart, JobRequest, JobsPart } from './apps-protocol.js';
+import type { AppPayload, AppRequest, AppsPayload, AppsRequest, JobPayload, JobRequest, JobsPayload } from './apps-protocol.js';
 
 export type { Amounts, EventRow, FieldKind, Severity, TableName };
 
 export const SOCKET_PATH = '/ui/socket';
 /**
  * Fallback endpoint for networks that block WebSockets. GET streams the client's key as a JSON string, followed by one
- * master message per line. POST takes one client message per line, with the key in the `TAB_HEADER` header.
+ * master message per line. POST takes one client message per line, with the key in the `CLIENT_KEY_HEADER` header.
  */
 export const STREAM_PATH = '/ui/stream';
-export const TAB_HEADER = 'mesoctl-tab';
+export const CLIENT_KEY_HEADER = 'mesoctl-tab';
 /** Endpoint for downloading a sandbox file: `?task=KEY&path=PATH`, with a path from a `files` response. */
 export const DOWNLOAD_PATH = '/ui/download';
 export const PROTOCOL_VERSION = 1;
 export const UPDATES_PER_SECOND = 4;
 /** Maximum number of rows in one table subscription. Larger requests are truncated. */
-export const MOST_ROWS = 500;
+export const MAX_TABLE_ROWS = 500;
 /** Maximum number of open subscriptions per client. */
-export const MOST_PARTS = 64;
+export const MAX_SUBSCRIPTIONS = 64;
 
 // ---- browser to master
 
-export type TabMessage =
-  | { readonly type: 'open'; readonly id: number; readonly part: PartRequest }
+export type BrowserMessage =
+  | { readonly type: 'open'; readonly id: number; readonly part: SubscriptionRequest }
   | { readonly type: 'close'; readonly id: number }
   /** A one-off request. The master replies once, with an `answer` or `refusal` message that has the same ID. */
-  | { readonly type: 'ask'; readonly id: number; readonly question: Question }
+  | { readonly type: 'ask'; readonly id: number; readonly question: BrowserRequest }
   /** Cancels a pending request. */
   | { readonly type: 'forget'; readonly id: number }
   /** Makes the master skip its backoff and reconnect to the leader immediately. */
@@ -71,16 +71,16 @@ export type MasterMessage =
       readonly type: 'update';
       readonly now: number;
       readonly heard: number | null;
-      readonly parts?: Readonly<Record<string, PartUpdate>>;
+      readonly parts?: Readonly<Record<string, SubscriptionPatch>>;
     }
   | { readonly type: 'answer'; readonly id: number; readonly value: unknown }
-  | { readonly type: 'refusal'; readonly id: number; readonly error: Refusal }
+  | { readonly type: 'refusal'; readonly id: number; readonly error: RequestErrorInfo }
   /** Terminal output of a shell, delivered in order. */
   | { readonly type: 'output'; readonly id: number; readonly text: string }
   /** A shell's final message. If there is no exit status, `status` is null and `note` gives the reason. */
   | { readonly type: 'ended'; readonly id: number; readonly status: number | null; readonly note: string };
 
-export interface Refusal {
+export interface RequestErrorInfo {
   /** An error code from `base/error.ts`, such as NOT_FOUND, REFUSED, NO_LEADER or OUTCOME_UNKNOWN. */
   readonly code: string;
   readonly message: string;
@@ -89,25 +89,25 @@ export interface Refusal {
 }
 
 /** A patch to a subscription value. New or changed fields are sent whole, except `rows`, which is a list patch. */
-export type PartUpdate = Readonly<Record<string, unknown>> & { readonly rows?: Weave<unknown> };
+export type SubscriptionPatch = Readonly<Record<string, unknown>> & { readonly rows?: ListPatch<unknown> };
 
 /**
  * A list encoded against its previous version. `[from, count]` copies a range of old items, and any other element is a
  * new item. Items therefore must not be arrays.
  */
-export type Weave<Item> = readonly (readonly [from: number, count: number] | Item)[];
+export type ListPatch<Item> = readonly (readonly [from: number, count: number] | Item)[];
 
 // ---- subscriptions
 
-export type PartRequest =
+export type SubscriptionRequest =
   | { readonly part: 'cluster' }
   | { readonly part: 'totals' }
   | { readonly part: 'history' }
   | { readonly part: 'problems'; readonly count: number }
   | EventsRequest
   | TableRequest
-  | ThingRequest
-  | MapRequest
+  | EntityRequest
+  | AgentMapRequest
   | LogRequest
   | DaemonLogRequest
   | UsageRequest
@@ -119,30 +119,30 @@ export type PartRequest =
   | JobRequest;
 
 /** Maps each subscription name to the type of its value. */
-export interface PartOf {
-  readonly cluster: ClusterPart;
-  readonly totals: TotalsPart;
-  readonly history: HistoryPart;
-  readonly problems: ProblemsPart;
-  readonly events: EventsPart;
-  readonly table: TablePart;
-  readonly thing: ThingPart;
-  readonly map: MapPart;
-  readonly log: LogPart;
-  readonly daemonLog: LogPart;
-  readonly usage: UsagePart;
-  readonly masters: MastersPart;
-  readonly maintenance: MaintenancePart;
-  readonly apps: AppsPart;
-  readonly app: AppPart;
-  readonly jobs: JobsPart;
-  readonly job: JobPart;
+export interface PayloadByName {
+  readonly cluster: ClusterPayload;
+  readonly totals: TotalsPayload;
+  readonly history: HistoryPayload;
+  readonly problems: ProblemsPayload;
+  readonly events: EventsPayload;
+  readonly table: TablePayload;
+  readonly thing: EntityPayload;
+  readonly map: AgentMapPayload;
+  readonly log: LogPayload;
+  readonly daemonLog: LogPayload;
+  readonly usage: UsagePayload;
+  readonly masters: MastersPayload;
+  readonly maintenance: MaintenancePayload;
+  readonly apps: AppsPayload;
+  readonly app: AppPayload;
+  readonly jobs: JobsPayload;
+  readonly job: JobPayload;
 }
 
-export type PartName = keyof PartOf;
-export type PartFor<Request extends PartRequest> = PartOf[Request['part']];
+export type SubscriptionName = keyof PayloadByName;
+export type PayloadFor<Request extends SubscriptionRequest> = PayloadByName[Request['part']];
 
-export interface ClusterPart {
+export interface ClusterPayload {
   /** The cluster's name. Empty before the first connection to the leader. */
   readonly name: string;
   readonly id: string;
@@ -170,7 +170,7 @@ export type ClusterConnection =
   | { readonly kind: 'stale'; readonly reason: string; readonly since: number; readonly retryAt: number };
 
 /** Cluster totals: allocated + offered + others + free = total. `others` belongs to frameworks hidden from the user. */
-export interface TotalsPart {
+export interface TotalsPayload {
   readonly total: Amounts;
   readonly allocated: Amounts;
   readonly offered: Amounts;
@@ -190,7 +190,7 @@ export interface TotalsPart {
 }
 
 /** Recent cluster activity. Each series has up to 120 points, one per `secondsPerPoint`, oldest first. */
-export interface HistoryPart {
+export interface HistoryPayload {
   readonly secondsPerPoint: number;
   readonly launchesPerSecond: readonly number[];
   readonly offersPerSecond: readonly number[];
@@ -202,7 +202,7 @@ export interface HistoryPart {
   readonly now: { readonly launchesPerSecond: number; readonly offersPerSecond: number };
 }
 
-export interface ProblemsPart {
+export interface ProblemsPayload {
   readonly total: number;
   /** False until the scheduler has been asked about apps and jobs. */
   readonly isComplete: boolean;
@@ -224,7 +224,7 @@ export interface EventsRequest {
   readonly hold?: boolean | undefined;
 }
 
-export interface EventsPart {
+export interface EventsPayload {
   /** Number of matching events among the newest 1,000. */
   readonly total: number;
   readonly held: number;
@@ -254,7 +254,7 @@ export interface TableRequest {
   readonly hold?: boolean | undefined;
 }
 
-export interface TablePart {
+export interface TablePayload {
   readonly table: TableName;
   /** Index of `rows[0]` in the filtered table. */
   readonly from: number;
@@ -292,13 +292,13 @@ export interface TableRow {
 export type Cell = string | number;
 
 /** Subscribes to one entity, with all of its columns and JSON fields. */
-export interface ThingRequest {
+export interface EntityRequest {
   readonly part: 'thing';
   readonly table: TableName;
   readonly key: string;
 }
 
-export interface ThingPart {
+export interface EntityPayload {
   /**
    * `gone` means that the entity was removed and `row` is its last known state. `unknown` means that it does not exist
    * or has not been loaded yet; the cluster's `connection` state distinguishes the two.
@@ -307,13 +307,13 @@ export interface ThingPart {
   readonly row: TableRow | null;
 }
 
-export interface MapRequest {
+export interface AgentMapRequest {
   readonly part: 'map';
   /** The attribute by which to group agents. Defaults to `rack` if present, otherwise to the most common one. */
   readonly by?: string | undefined;
 }
 
-export interface MapPart {
+export interface AgentMapPayload {
   /** All attribute names, most common first. */
   readonly attributes: readonly string[];
   /** The attribute by which agents are grouped. Empty if they have no attributes. */
@@ -360,7 +360,7 @@ export interface DaemonLogRequest {
 }
 
 /** The tail of a log file: its last 64 KB, and whatever is appended afterwards. */
-export interface LogPart {
+export interface LogPayload {
   readonly status: 'opening' | 'following' | 'ended' | 'failed';
   /** Explanation of `status`, such as the cause of a failure. Empty if there is none. */
   readonly note: string;
@@ -379,7 +379,7 @@ export interface UsageRequest {
   readonly task: string;
 }
 
-export interface UsagePart {
+export interface UsagePayload {
   /** Error message of the latest measurement. Empty if there is none. */
   readonly note: string;
   /** CPU usage, in cores. */
@@ -388,7 +388,7 @@ export interface UsagePart {
   readonly diskMb: number | null;
 }
 
-export interface MastersPart {
+export interface MastersPayload {
   /** Error message of the latest request for the member list. Empty if it succeeded. */
   readonly error: string;
   /** Whether the data came from the leader, which is the only master that knows each member's lag. */
@@ -415,7 +415,7 @@ export interface MasterRow {
   readonly durableIndex: number | null;
 }
 
-export interface MaintenancePart {
+export interface MaintenancePayload {
   readonly error: string;
   /** The maintenance windows, sorted by start time. */
   readonly rows: readonly MaintenanceWindow[];
@@ -438,7 +438,7 @@ export interface MaintenanceWindow {
 
 // ---- requests
 
-export type Question =
+export type BrowserRequest =
   /** Forwards any `POST /api/v1` call except SUBSCRIBE to the leader, in the API's JSON encoding. */
   | { readonly ask: 'mesos'; readonly call: mesos.Call }
   /** Forwards any `POST /api/mesoctl/v1` call, such as WHY, CHECK, KILL_TASK or FRAMEWORK_CALLS. */
@@ -463,25 +463,25 @@ export type Question =
   | { readonly ask: 'changeApp'; readonly app: string; readonly change: AppChange }
   | { readonly ask: 'changeJob'; readonly job: string; readonly change: JobChange };
 
-export interface AnswerOf {
+export interface ResponseByName {
   /** The API response as JSON, with 64-bit integers as numbers and bytes as base64. */
   readonly mesos: mesos.Response;
   readonly mesoctl: mesoctl.Response;
   readonly explain: readonly string[];
   readonly detail: Readonly<Record<string, unknown>>;
-  readonly fields: readonly FieldHead[];
+  readonly fields: readonly FieldDescriptor[];
   readonly members: readonly TableRow[];
   readonly usage: readonly UsagePoint[];
-  readonly launch: LaunchAnswer;
+  readonly launch: LaunchCommandResponse;
   readonly files: readonly FileEntry[];
   readonly read: FileText;
   readonly changeApp: Readonly<Record<string, never>>;
   readonly changeJob: Readonly<Record<string, never>>;
 }
 
-export type AnswerTo<Asked extends Question> = AnswerOf[Asked['ask']];
+export type ResponseFor<Req extends BrowserRequest> = ResponseByName[Req['ask']];
 
-export interface FieldHead {
+export interface FieldDescriptor {
   readonly key: string;
   readonly heading: string;
   readonly kind: FieldKind;
@@ -500,7 +500,7 @@ export interface UsagePoint {
   readonly memMb: number | null;
 }
 
-export interface LaunchAnswer {
+export interface LaunchCommandResponse {
   /** The task's command as a shell line. Empty if the task runs its image's default command. */
   readonly program: string;
   /** The complete `mesoctl task launch ...` command line. */

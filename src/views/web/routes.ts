@@ -8,10 +8,10 @@ export interface PageProps {
 
 export interface Route<Path extends string = string> {
   readonly path: Path;
-  readonly rail?: RailEntry;
+  readonly rail?: NavEntry;
 }
 
-export interface RailEntry {
+export interface NavEntry {
   readonly name: string;
   /** Sidebar section. Entries with the same number are grouped together. */
   readonly group: number;

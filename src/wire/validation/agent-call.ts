@@ -5,7 +5,7 @@
 import { type Rejection, reject } from '../../base/rejection.js';
 import type * as agent from '../gen/agent.js';
 import type * as mesos from '../gen/mesos.js';
-import { expecting, failedCall, type PayloadTable, validateCallShape } from './call-shape.js';
+import { missingFieldError, withCallErrorPrefix, type PayloadTable, validateCallShape } from './call-shape.js';
 import { validateCommandInfo } from './command.js';
 import { validateContainerInfo } from './container.js';
 import { validateContainerId } from './ids.js';
@@ -61,16 +61,16 @@ const NESTED_CALLS: ReadonlySet<agent.Call_Type> = new Set<agent.Call_Type>([
  * Returns a `Failed to validate agent::Call: ...` rejection if the call is invalid. UNKNOWN passes and later gets 501.
  */
 export function validateAgentCall(call: agent.Call): Rejection | undefined {
-  return failedCall('agent', validateCallShape(call, PAYLOADS) ?? payloadComplaint(call));
+  return withCallErrorPrefix('agent', validateCallShape(call, PAYLOADS) ?? validateCallPayload(call));
 }
 
-function payloadComplaint(call: agent.Call): Rejection | undefined {
+function validateCallPayload(call: agent.Call): Rejection | undefined {
   const input = call.type === 'ATTACH_CONTAINER_INPUT' ? call.attach_container_input : undefined;
-  if (input !== undefined) return inputComplaint(input);
+  if (input !== undefined) return validateInput(input);
   if (call.type === 'ADD_RESOURCE_PROVIDER_CONFIG' && call.add_resource_provider_config?.info.id !== undefined) {
     return reject('invalid', "'add_resource_provider_config.info.id' must not be set");
   }
-  return containerComplaint(call);
+  return validateContainerCall(call);
 }
 
 interface AboutContainer {
@@ -79,7 +79,7 @@ interface AboutContainer {
   readonly container?: mesos.ContainerInfo | undefined;
 }
 
-function containerComplaint(call: agent.Call): Rejection | undefined {
+function validateContainerCall(call: agent.Call): Rejection | undefined {
   const field = call.type === undefined ? null : PAYLOADS[call.type];
   const payload = field === null ? undefined : call[field];
   if (typeof payload !== 'object' || !('container_id' in payload)) return undefined;
@@ -88,16 +88,16 @@ function containerComplaint(call: agent.Call): Rejection | undefined {
   const invalid = validateContainerId(about.container_id, `'${path}'`);
   if (invalid !== undefined) return invalid;
   if (call.type !== undefined && NESTED_CALLS.has(call.type) && about.container_id.parent === undefined)
-    return expecting(`${path}.parent`);
+    return missingFieldError(`${path}.parent`);
   return (
     (about.command && validateCommandInfo(about.command)) ??
     (about.container && validateContainerInfo(about.container)) ??
-    (call.type === 'LAUNCH_CONTAINER' && call.launch_container ? launchComplaint(call.launch_container) : undefined)
+    (call.type === 'LAUNCH_CONTAINER' && call.launch_container ? validateLaunch(call.launch_container) : undefined)
   );
 }
 
 /** Standalone containers may use only plain resources. Containers below the second level share their parent's. */
-function launchComplaint(launch: agent.Call_LaunchContainer): Rejection | undefined {
+function validateLaunch(launch: agent.Call_LaunchContainer): Rejection | undefined {
   const invalid = validateLimits(launch.limits);
   if (invalid !== undefined) return invalid;
   const { parent } = launch.container_id;
@@ -124,18 +124,18 @@ function isPlain(resource: mesos.Resource): boolean {
   return !isReserved && resource.disk?.persistence === undefined && resource.revocable === undefined;
 }
 
-function inputComplaint(input: agent.Call_AttachContainerInput): Rejection | undefined {
+function validateInput(input: agent.Call_AttachContainerInput): Rejection | undefined {
   const path = 'attach_container_input';
   switch (input.type) {
     case undefined:
-      return expecting(`${path}.type`);
+      return missingFieldError(`${path}.type`);
     case 'UNKNOWN':
       return reject('invalid', `'${path}.type' must not be UNKNOWN`);
     case 'CONTAINER_ID':
-      if (input.container_id === undefined) return expecting(`${path}.container_id`);
+      if (input.container_id === undefined) return missingFieldError(`${path}.container_id`);
       return validateContainerId(input.container_id, `'${path}.container_id'`);
     case 'PROCESS_IO':
-      if (input.process_io === undefined) return expecting(`${path}.process_io`);
+      if (input.process_io === undefined) return missingFieldError(`${path}.process_io`);
       return validateProcessIo(input.process_io, `${path}.process_io`);
   }
 }

@@ -12,7 +12,7 @@ export function validateCallShape<Type extends string, Call extends { type?: Typ
   call: Call,
   payloads: PayloadTable<Type, Call>,
 ): Rejection | undefined {
-  if (call.type === undefined) return expecting('type');
+  if (call.type === undefined) return missingFieldError('type');
   return validatePayload(call, call.type, payloads);
 }
 
@@ -23,16 +23,16 @@ export function validatePayload<Type extends string, Call extends object>(
   payloads: PayloadTable<Type, Call>,
 ): Rejection | undefined {
   const field = payloads[type];
-  return field !== null && call[field] === undefined ? expecting(field) : undefined;
+  return field !== null && call[field] === undefined ? missingFieldError(field) : undefined;
 }
 
 /** Returns the rejection for a missing field. */
-export function expecting(path: string): Rejection {
+export function missingFieldError(path: string): Rejection {
   return reject('invalid', `Expecting '${path}' to be present`);
 }
 
 /** Adds the Mesos prefix, such as `Failed to validate scheduler::Call: `, to a rejection. */
-export function failedCall(package_: string, rejection: Rejection | undefined): Rejection | undefined {
+export function withCallErrorPrefix(package_: string, rejection: Rejection | undefined): Rejection | undefined {
   if (rejection === undefined) return undefined;
   return reject(rejection.code, `Failed to validate ${package_}::Call: ${rejection.message}`);
 }

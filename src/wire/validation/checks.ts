@@ -5,8 +5,8 @@ import { validateCommandInfo } from './command.js';
 
 export function validateCheck(check: mesos.CheckInfo): Rejection | undefined {
   return (
-    checkMemberComplaint(check) ??
-    secondsComplaint('Check', {
+    validateCheckMember(check) ??
+    validateSeconds('Check', {
       delay_seconds: check.delay_seconds,
       interval_seconds: check.interval_seconds,
       timeout_seconds: check.timeout_seconds,
@@ -17,8 +17,8 @@ export function validateCheck(check: mesos.CheckInfo): Rejection | undefined {
 /** The caller must first fill in the type, which old frameworks omit. */
 export function validateHealthCheck(check: mesos.HealthCheck): Rejection | undefined {
   return (
-    healthCheckMemberComplaint(check) ??
-    secondsComplaint('Health check', {
+    validateHealthCheckMember(check) ??
+    validateSeconds('Health check', {
       delay_seconds: check.delay_seconds,
       interval_seconds: check.interval_seconds,
       timeout_seconds: check.timeout_seconds,
@@ -27,14 +27,14 @@ export function validateHealthCheck(check: mesos.HealthCheck): Rejection | undef
   );
 }
 
-function checkMemberComplaint(check: mesos.CheckInfo): Rejection | undefined {
+function validateCheckMember(check: mesos.CheckInfo): Rejection | undefined {
   switch (check.type) {
     case 'COMMAND':
       return check.command === undefined
         ? missing('Check', 'command')
-        : commandComplaint('Check', check.command.command);
+        : validateCommand('Check', check.command.command);
     case 'HTTP':
-      return check.http === undefined ? missing('Check', 'http') : pathComplaint('Check', check.http.path);
+      return check.http === undefined ? missing('Check', 'http') : validatePath('Check', check.http.path);
     case 'TCP':
       return check.tcp === undefined ? missing('Check', 'tcp') : undefined;
     case 'UNKNOWN':
@@ -43,14 +43,14 @@ function checkMemberComplaint(check: mesos.CheckInfo): Rejection | undefined {
   }
 }
 
-function healthCheckMemberComplaint(check: mesos.HealthCheck): Rejection | undefined {
+function validateHealthCheckMember(check: mesos.HealthCheck): Rejection | undefined {
   const what = 'Health check';
   switch (check.type) {
     case 'COMMAND':
-      return check.command === undefined ? missing(what, 'command') : commandComplaint(what, check.command);
+      return check.command === undefined ? missing(what, 'command') : validateCommand(what, check.command);
     case 'HTTP':
       if (check.http === undefined) return missing(what, 'http');
-      return schemeComplaint(what, check.http.scheme) ?? pathComplaint(what, check.http.path);
+      return validateScheme(what, check.http.scheme) ?? validatePath(what, check.http.path);
     case 'TCP':
       return check.tcp === undefined ? missing(what, 'tcp') : undefined;
     case 'UNKNOWN':
@@ -63,22 +63,22 @@ function missing(what: string, field: string): Rejection {
   return reject('invalid', `${what} is invalid: '${field}' must be set${field === 'type' ? ' and known' : ''}`);
 }
 
-function commandComplaint(what: string, command: mesos.CommandInfo): Rejection | undefined {
+function validateCommand(what: string, command: mesos.CommandInfo): Rejection | undefined {
   if (command.value === undefined) return reject('invalid', `${what} is invalid: its command must have 'value'`);
   return validateCommandInfo(command);
 }
 
-function pathComplaint(what: string, path: string | undefined): Rejection | undefined {
+function validatePath(what: string, path: string | undefined): Rejection | undefined {
   if (path === undefined || path.startsWith('/')) return undefined;
   return reject('invalid', `${what} is invalid: 'http.path' must start with a slash`);
 }
 
-function schemeComplaint(what: string, scheme: string | undefined): Rejection | undefined {
+function validateScheme(what: string, scheme: string | undefined): Rejection | undefined {
   if (scheme === undefined || scheme === 'http' || scheme === 'https') return undefined;
   return reject('invalid', `${what} is invalid: 'http.scheme' must be http or https`);
 }
 
-function secondsComplaint(what: string, seconds: Readonly<Record<string, number | undefined>>): Rejection | undefined {
+function validateSeconds(what: string, seconds: Readonly<Record<string, number | undefined>>): Rejection | undefined {
   for (const [name, value] of Object.entries(seconds)) {
     // The negated comparison also rejects NaN.
     if (value !== undefined && !(value >= 0))

@@ -11,15 +11,15 @@ export function validateCommandInfo(command: mesos.CommandInfo): Rejection | und
 /** Checks that each variable has the value or secret that its type requires. */
 export function validateEnvironment(environment: mesos.Environment): Rejection | undefined {
   for (const variable of environment.variables ?? []) {
-    const complaint = variableComplaint(variable);
-    if (complaint !== undefined) {
-      return reject('invalid', `Environment variable ${excerpt(variable.name)} is invalid: ${complaint}`);
+    const error = validateVariable(variable);
+    if (error !== undefined) {
+      return reject('invalid', `Environment variable ${excerpt(variable.name)} is invalid: ${error}`);
     }
   }
   return undefined;
 }
 
-function variableComplaint(variable: mesos.Environment_Variable): string | undefined {
+function validateVariable(variable: mesos.Environment_Variable): string | undefined {
   switch (variable.type ?? 'VALUE') {
     case 'VALUE':
       if (variable.secret !== undefined) return "a variable of type VALUE must not have 'secret'";
@@ -27,18 +27,18 @@ function variableComplaint(variable: mesos.Environment_Variable): string | undef
     case 'SECRET':
       if (variable.value !== undefined) return "a variable of type SECRET must not have 'value'";
       if (variable.secret === undefined) return "a variable of type SECRET must have 'secret'";
-      return secretComplaint(variable.secret) ?? nulComplaint(variable.secret);
+      return validateSecret(variable.secret) ?? validateNoNul(variable.secret);
     case 'UNKNOWN':
       return 'its type is UNKNOWN';
   }
 }
 
-function nulComplaint(secret: mesos.Secret): string | undefined {
+function validateNoNul(secret: mesos.Secret): string | undefined {
   return secret.value?.data.includes(0) === true ? 'a secret in an environment must not contain a NUL byte' : undefined;
 }
 
 /** Returns an error message if `secret` is invalid. */
-export function secretComplaint(secret: mesos.Secret): string | undefined {
+export function validateSecret(secret: mesos.Secret): string | undefined {
   switch (secret.type) {
     case 'REFERENCE':
       if (secret.value !== undefined) return "a secret of type REFERENCE must not have 'value'";

@@ -2,14 +2,14 @@
 import { type Rejection, reject } from '../../base/rejection.js';
 import { excerpt } from '../fault.js';
 import type * as mesos from '../gen/mesos.js';
-import { secretComplaint } from './command.js';
+import { validateSecret } from './command.js';
 
 /** Runs the agent-independent checks: volumes, and the fields that the container's type requires. */
 export function validateContainerInfo(container: mesos.ContainerInfo): Rejection | undefined {
   for (const volume of container.volumes ?? []) {
-    const complaint = volumeComplaint(volume);
-    if (complaint !== undefined) {
-      return reject('invalid', `Volume at ${excerpt(volume.container_path)} is invalid: ${complaint}`);
+    const invalidReason = validateVolume(volume);
+    if (invalidReason !== undefined) {
+      return reject('invalid', `Volume at ${excerpt(volume.container_path)} is invalid: ${invalidReason}`);
     }
   }
   if (container.type !== 'DOCKER') return undefined;
@@ -20,30 +20,30 @@ export function validateContainerInfo(container: mesos.ContainerInfo): Rejection
     : undefined;
 }
 
-function volumeComplaint(volume: mesos.Volume): string | undefined {
+function validateVolume(volume: mesos.Volume): string | undefined {
   const given = [volume.host_path, volume.image, volume.source].filter((part) => part !== undefined);
   if (given.length !== 1) return "exactly one of 'host_path', 'image' and 'source' must be set";
-  return volume.source === undefined ? undefined : sourceComplaint(volume.source);
+  return volume.source === undefined ? undefined : validateSource(volume.source);
 }
 
-function sourceComplaint(source: mesos.Volume_Source): string | undefined {
+function validateSource(source: mesos.Volume_Source): string | undefined {
   switch (source.type) {
     case 'DOCKER_VOLUME':
-      return memberComplaint(source.docker_volume, 'docker_volume');
+      return validateMember(source.docker_volume, 'docker_volume');
     case 'HOST_PATH':
-      return memberComplaint(source.host_path, 'host_path');
+      return validateMember(source.host_path, 'host_path');
     case 'SANDBOX_PATH':
-      return memberComplaint(source.sandbox_path, 'sandbox_path');
+      return validateMember(source.sandbox_path, 'sandbox_path');
     case 'SECRET':
-      return memberComplaint(source.secret, 'secret') ?? (source.secret && secretComplaint(source.secret));
+      return validateMember(source.secret, 'secret') ?? (source.secret && validateSecret(source.secret));
     case 'CSI_VOLUME':
-      return memberComplaint(source.csi_volume, 'csi_volume');
+      return validateMember(source.csi_volume, 'csi_volume');
     case 'UNKNOWN':
     case undefined:
       return "'source.type' must be set and known";
   }
 }
 
-function memberComplaint(member: object | undefined, name: string): string | undefined {
+function validateMember(member: object | undefined, name: string): string | undefined {
   return member === undefined ? `'source.${name}' must be set, as 'source.type' says` : undefined;
 }

@@ -2,7 +2,7 @@
 import { type Rejection, reject } from '../../base/rejection.js';
 import type * as executor from '../gen/executor.js';
 import type * as mesos from '../gen/mesos.js';
-import { expecting, failedCall, type PayloadTable, validateCallShape, validateUuid } from './call-shape.js';
+import { missingFieldError, withCallErrorPrefix, type PayloadTable, validateCallShape, validateUuid } from './call-shape.js';
 
 const PAYLOADS: PayloadTable<executor.Call_Type, executor.Call> = {
   UNKNOWN: null,
@@ -17,21 +17,21 @@ const PAYLOADS: PayloadTable<executor.Call_Type, executor.Call> = {
  * framework and executor exist.
  */
 export function validateExecutorCall(call: executor.Call): Rejection | undefined {
-  return failedCall('executor', validateCallShape(call, PAYLOADS) ?? updateComplaint(call));
+  return withCallErrorPrefix('executor', validateCallShape(call, PAYLOADS) ?? validateUpdate(call));
 }
 
-function updateComplaint(call: executor.Call): Rejection | undefined {
+function validateUpdate(call: executor.Call): Rejection | undefined {
   if (call.type !== 'UPDATE' || call.update === undefined) return undefined;
   const { status } = call.update;
-  if (status.uuid === undefined) return expecting('update.status.uuid');
+  if (status.uuid === undefined) return missingFieldError('update.status.uuid');
   return (
     validateUuid(status.uuid, 'update.status.uuid') ??
-    originComplaint(status, call.executor_id) ??
-    checkComplaint(status.check_status)
+    validateOrigin(status, call.executor_id) ??
+    validateCheck(status.check_status)
   );
 }
 
-function originComplaint(status: mesos.TaskStatus, sender: mesos.ExecutorID): Rejection | undefined {
+function validateOrigin(status: mesos.TaskStatus, sender: mesos.ExecutorID): Rejection | undefined {
   if (status.executor_id !== undefined && status.executor_id.value !== sender.value) {
     return reject('invalid', "'update.status.executor_id' differs from 'executor_id'");
   }
@@ -42,19 +42,19 @@ function originComplaint(status: mesos.TaskStatus, sender: mesos.ExecutorID): Re
     : undefined;
 }
 
-function checkComplaint(check: mesos.CheckStatusInfo | undefined): Rejection | undefined {
+function validateCheck(check: mesos.CheckStatusInfo | undefined): Rejection | undefined {
   if (check === undefined) return undefined;
   const path = 'update.status.check_status';
   switch (check.type) {
     case undefined:
-      return expecting(`${path}.type`);
+      return missingFieldError(`${path}.type`);
     case 'UNKNOWN':
       return reject('invalid', `'${path}.type' must not be UNKNOWN`);
     case 'COMMAND':
-      return check.command === undefined ? expecting(`${path}.command`) : undefined;
+      return check.command === undefined ? missingFieldError(`${path}.command`) : undefined;
     case 'HTTP':
-      return check.http === undefined ? expecting(`${path}.http`) : undefined;
+      return check.http === undefined ? missingFieldError(`${path}.http`) : undefined;
     case 'TCP':
-      return check.tcp === undefined ? expecting(`${path}.tcp`) : undefined;
+      return check.tcp === undefined ? missingFieldError(`${path}.tcp`) : undefined;
   }
 }

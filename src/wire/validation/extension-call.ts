@@ -5,7 +5,7 @@
 import { type Rejection, reject } from '../../base/rejection.js';
 import { excerpt } from '../fault.js';
 import type * as api from '../gen/mesoctl-api.js';
-import { expecting, failedCall, type PayloadTable, validateCallShape } from './call-shape.js';
+import { missingFieldError, withCallErrorPrefix, type PayloadTable, validateCallShape } from './call-shape.js';
 import { validateMasterCall } from './master-call.js';
 import { validateOfferConstraints } from './offer-constraints.js';
 import { DEFAULT_ROLE, validateRole } from './roles.js';
@@ -61,7 +61,7 @@ const PAYLOADS: PayloadTable<api.Call_Type, api.Call> = {
  * 501.
  */
 export function validateExtensionCall(call: api.Call): Rejection | undefined {
-  return failedCall('mesoctl', validateCallShape(call, PAYLOADS) ?? validatePayload(call));
+  return withCallErrorPrefix('mesoctl', validateCallShape(call, PAYLOADS) ?? validatePayload(call));
 }
 
 function validatePayload(call: api.Call): Rejection | undefined {
@@ -73,7 +73,7 @@ function validatePayload(call: api.Call): Rejection | undefined {
   if (call.type === 'FIND' && call.find !== undefined) return validateFind(call.find);
   if (call.type === 'CHECK' && call.check !== undefined) return validateMasterCall(call.check);
   if (call.type === 'FRAMEWORK_CALLS' && call.framework_calls?.framework_id.value === '')
-    return expecting('framework_calls.framework_id.value');
+    return missingFieldError('framework_calls.framework_id.value');
   if (call.type === 'ADD_MEMBER' && call.add_member !== undefined) return validateNewMember(call.add_member);
   return validateSecurityCall(call) ?? validateStoreCall(call);
 }
@@ -81,8 +81,8 @@ function validatePayload(call: api.Call): Rejection | undefined {
 /** `resources` is validated later, when it is parsed (offers/resources/validation). */
 function validateWhy(why: api.Call_Why): Rejection | undefined {
   const { role, framework_id, agent_id, constraints, limits = {}, max_findings } = why;
-  if (framework_id?.value === '') return expecting('why.framework_id.value');
-  if (agent_id?.value === '') return expecting('why.agent_id.value');
+  if (framework_id?.value === '') return missingFieldError('why.framework_id.value');
+  if (agent_id?.value === '') return missingFieldError('why.agent_id.value');
   if (max_findings !== undefined && max_findings > MAX_FINDINGS)
     return reject('invalid', `Expecting 'why.max_findings' to be at most ${MAX_FINDINGS}`);
   for (const [name, { value }] of Object.entries(limits))
@@ -106,12 +106,12 @@ function unknownKind(path: string): Rejection {
 }
 
 function validateKill({ task_id, kill_policy }: api.Call_KillTask): Rejection | undefined {
-  if (task_id.value === '') return expecting('kill_task.task_id.value');
+  if (task_id.value === '') return missingFieldError('kill_task.task_id.value');
   return kill_policy === undefined ? undefined : validateKillPolicy(kill_policy);
 }
 
 function validateResize({ cpus, mem_mb, task_id }: api.Call_ResizeTask): Rejection | undefined {
-  if (task_id.value === '') return expecting('resize_task.task_id.value');
+  if (task_id.value === '') return missingFieldError('resize_task.task_id.value');
   if (cpus === undefined && mem_mb === undefined)
     return reject('invalid', "Expecting 'resize_task.cpus' or 'resize_task.mem_mb'");
   for (const [name, amount] of Object.entries({ cpus, mem_mb }))

@@ -41,7 +41,7 @@ export function validateSubscription(subscription: FrameworkSubscription): Rejec
 
 /** Returns the first validation error of a FrameworkInfo, if any. */
 export function validateFrameworkInfo(info: mesos.FrameworkInfo): Rejection | undefined {
-  return rolesComplaint(info) ?? idComplaint(info) ?? failoverComplaint(info) ?? offerFiltersComplaint(info);
+  return validateRoles(info) ?? idError(info) ?? validateFailover(info) ?? validateOfferFilters(info);
 }
 
 /** The roles of a framework: `roles` with the capability MULTI_ROLE, else the one `role`, `*` when unset. */
@@ -53,7 +53,7 @@ function isMultiRole(info: mesos.FrameworkInfo): boolean {
   return info.capabilities?.some((capability) => capability.type === 'MULTI_ROLE') === true;
 }
 
-function rolesComplaint(info: mesos.FrameworkInfo): Rejection | undefined {
+function validateRoles(info: mesos.FrameworkInfo): Rejection | undefined {
   const roles = info.roles ?? [];
   if (isMultiRole(info)) {
     if (info.role !== undefined)
@@ -82,12 +82,12 @@ function rolesComplaint(info: mesos.FrameworkInfo): Rejection | undefined {
 }
 
 /** An empty id is treated as unset, so the master assigns one. */
-function idComplaint(info: mesos.FrameworkInfo): Rejection | undefined {
+function idError(info: mesos.FrameworkInfo): Rejection | undefined {
   const id = info.id?.value ?? '';
   return id === '' ? undefined : validateId(id, 'Framework id');
 }
 
-function failoverComplaint(info: mesos.FrameworkInfo): Rejection | undefined {
+function validateFailover(info: mesos.FrameworkInfo): Rejection | undefined {
   const seconds = info.failover_timeout ?? 0;
   if (Math.abs(seconds) <= MAX_DURATION_SECONDS) return undefined;
   return reject(
@@ -96,18 +96,18 @@ function failoverComplaint(info: mesos.FrameworkInfo): Rejection | undefined {
   );
 }
 
-function offerFiltersComplaint(info: mesos.FrameworkInfo): Rejection | undefined {
+function validateOfferFilters(info: mesos.FrameworkInfo): Rejection | undefined {
   for (const [role, filters] of Object.entries(info.offer_filters ?? {})) {
     for (const { quantities = {} } of filters.min_allocatable_resources?.quantities ?? []) {
-      const complaint = quantitiesComplaint(quantities);
-      if (complaint !== undefined)
-        return reject('invalid', `Offer filter of role ${excerpt(role)} is invalid: ${complaint}`);
+      const invalidReason = validateQuantities(quantities);
+      if (invalidReason !== undefined)
+        return reject('invalid', `Offer filter of role ${excerpt(role)} is invalid: ${invalidReason}`);
     }
   }
   return undefined;
 }
 
-function quantitiesComplaint(quantities: Readonly<Record<string, mesos.Value_Scalar>>): string | undefined {
+function validateQuantities(quantities: Readonly<Record<string, mesos.Value_Scalar>>): string | undefined {
   const entries = Object.entries(quantities);
   if (entries.length === 0) return 'it has an entry without quantities';
   for (const [name, { value }] of entries) {

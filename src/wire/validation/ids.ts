@@ -17,8 +17,8 @@ const FORBIDDEN = /[\p{Cc}/\\]/u;
 
 /** `what` names the id in the message, such as `task_id`. */
 export function validateId(id: string, what: string): Rejection | undefined {
-  const complaint = idComplaint(id);
-  return complaint === undefined ? undefined : reject('invalid', `${what} is not a valid id: ${complaint}`);
+  const invalidReason = idError(id);
+  return invalidReason === undefined ? undefined : reject('invalid', `${what} is not a valid id: ${invalidReason}`);
 }
 
 /**
@@ -30,20 +30,20 @@ export function validateContainerId(id: mesos.ContainerID, what: string): Reject
   for (let level = 0; at !== undefined; level += 1, at = at.parent) {
     if (level === MAX_CONTAINER_NESTING)
       return reject('invalid', `${what} is nested more than ${MAX_CONTAINER_NESTING} levels deep`);
-    const complaint = idComplaint(at.value) ?? containerComplaint(at.value);
-    if (complaint !== undefined) return reject('invalid', `${what} is not a valid container id: ${complaint}`);
+    const invalidReason = idError(at.value) ?? validateContainer(at.value);
+    if (invalidReason !== undefined) return reject('invalid', `${what} is not a valid container id: ${invalidReason}`);
   }
   return undefined;
 }
 
-function idComplaint(id: string): string | undefined {
+function idError(id: string): string | undefined {
   if (id === '') return 'it is empty';
   if (Buffer.byteLength(id) > MAX_ID_BYTES) return `it is longer than ${MAX_ID_BYTES} bytes`;
   if (id === '.' || id === '..') return `${excerpt(id)} is not allowed`;
   return FORBIDDEN.test(id) ? `${excerpt(id)} contains a slash, a backslash or a control character` : undefined;
 }
 
-function containerComplaint(id: string): string | undefined {
+function validateContainer(id: string): string | undefined {
   if (id.length > MAX_CONTAINER_ID_CHARS) return `it is longer than ${MAX_CONTAINER_ID_CHARS} characters`;
   return /[. ]/.test(id) ? `${excerpt(id)} contains a dot or a blank` : undefined;
 }

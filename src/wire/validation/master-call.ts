@@ -5,7 +5,7 @@
 import { type Rejection, reject } from '../../base/rejection.js';
 import { excerpt } from '../fault.js';
 import type * as master from '../gen/master.js';
-import { expecting, failedCall, type PayloadTable, validateCallShape } from './call-shape.js';
+import { missingFieldError, withCallErrorPrefix, type PayloadTable, validateCallShape } from './call-shape.js';
 import { validateQuotaConfigs, validateQuotaRequest } from './quota.js';
 import { validateRole } from './roles.js';
 import { validateWeights } from './weights.js';
@@ -58,7 +58,7 @@ const MAX_DURATION_SECONDS = 9_223_372_035;
 
 /** Returns why `call` is invalid, in a text that begins as that of Mesos does. UNKNOWN passes (501). */
 export function validateMasterCall(call: master.Call): Rejection | undefined {
-  return failedCall('master', validateCallShape(call, PAYLOADS) ?? resizeComplaint(call)) ?? validateContent(call);
+  return withCallErrorPrefix('master', validateCallShape(call, PAYLOADS) ?? validateResize(call)) ?? validateContent(call);
 }
 
 /** Validates only the payload that belongs to the call's type. Mesos ignores the others. */
@@ -74,11 +74,11 @@ function validateContent(call: master.Call): Rejection | undefined {
         validateQuotaRequest(call.set_quota?.quota_request ?? {}),
       );
     case 'REMOVE_QUOTA':
-      return failedCall('master', validateRole(call.remove_quota?.role ?? ''));
+      return withCallErrorPrefix('master', validateRole(call.remove_quota?.role ?? ''));
     case 'UPDATE_MAINTENANCE_SCHEDULE':
-      return scheduleComplaint(call);
+      return validateSchedule(call);
     case 'DRAIN_AGENT':
-      return failedCall('master', graceComplaint(call.drain_agent?.max_grace_period));
+      return withCallErrorPrefix('master', validateGrace(call.drain_agent?.max_grace_period));
     default:
       return undefined;
   }
@@ -89,15 +89,15 @@ function withPrefix(prefix: string, error: Rejection | undefined): Rejection | u
 }
 
 /** The schema makes `agent_id` optional for external resource providers, which mesoctl does not support. */
-function resizeComplaint(call: master.Call): Rejection | undefined {
-  if (call.type === 'GROW_VOLUME' && call.grow_volume?.agent_id === undefined) return expecting('grow_volume.agent_id');
+function validateResize(call: master.Call): Rejection | undefined {
+  if (call.type === 'GROW_VOLUME' && call.grow_volume?.agent_id === undefined) return missingFieldError('grow_volume.agent_id');
   if (call.type === 'SHRINK_VOLUME' && call.shrink_volume?.agent_id === undefined)
-    return expecting('shrink_volume.agent_id');
+    return missingFieldError('shrink_volume.agent_id');
   return undefined;
 }
 
 /** Rejects invalid IPs. They would match no agent, so the intended machine would still be offered. */
-function scheduleComplaint({ update_maintenance_schedule: update }: master.Call): Rejection | undefined {
+function validateSchedule({ update_maintenance_schedule: update }: master.Call): Rejection | undefined {
   for (const { machine_ids = [] } of update?.schedule.windows ?? [])
     for (const { ip = '' } of machine_ids)
       if (ip !== '' && !isAddress(ip))
@@ -116,7 +116,7 @@ function isAddress(ip: string): boolean {
 }
 
 /** Checks that a google.protobuf.Duration is not negative and fits in 64-bit nanoseconds. */
-function graceComplaint(grace: NonNullable<master.Call['drain_agent']>['max_grace_period']): Rejection | undefined {
+function validateGrace(grace: NonNullable<master.Call['drain_agent']>['max_grace_period']): Rejection | undefined {
   if (grace === undefined) return undefined;
   const { seconds = 0, nanos = 0 } = grace;
   if (seconds < 0 || nanos < 0) return reject('invalid', "'drain_agent.max_grace_period' must not be negative");

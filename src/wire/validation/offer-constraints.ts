@@ -24,47 +24,47 @@ export function validateOfferConstraints(
   limits: RegexLimits = DEFAULT_REGEX_LIMITS,
 ): Rejection | undefined {
   for (const [role, { groups = [] }] of Object.entries(constraints.role_constraints ?? {})) {
-    const complaint = groups.length === 0 ? 'it has no groups' : firstComplaint(groups, limits);
-    if (complaint !== undefined)
-      return reject('invalid', `Offer constraints of role ${excerpt(role)} are invalid: ${complaint}`);
+    const invalidReason = groups.length === 0 ? 'it has no groups' : validateGroups(groups, limits);
+    if (invalidReason !== undefined)
+      return reject('invalid', `Offer constraints of role ${excerpt(role)} are invalid: ${invalidReason}`);
   }
   return undefined;
 }
 
-function firstComplaint(
+function validateGroups(
   groups: readonly scheduler.OfferConstraints_RoleConstraints_Group[],
   limits: RegexLimits,
 ): string | undefined {
   for (const { attribute_constraints: constraints = [] } of groups) {
     if (constraints.length === 0) return 'a group has no constraints';
     for (const { selector, predicate } of constraints) {
-      const complaint = selectorComplaint(selector) ?? predicateComplaint(predicate, limits);
-      if (complaint !== undefined) return complaint;
+      const invalidReason = validateSelector(selector) ?? validatePredicate(predicate, limits);
+      if (invalidReason !== undefined) return invalidReason;
     }
   }
   return undefined;
 }
 
-function selectorComplaint(selector: scheduler.AttributeConstraint_Selector): string | undefined {
+function validateSelector(selector: scheduler.AttributeConstraint_Selector): string | undefined {
   if (selector.attribute_name !== undefined) return undefined;
   return selector.pseudoattribute_type === undefined || selector.pseudoattribute_type === 'UNKNOWN'
     ? 'a selector is not set or not known'
     : undefined;
 }
 
-function predicateComplaint(
+function validatePredicate(
   predicate: scheduler.AttributeConstraint_Predicate,
   limits: RegexLimits,
 ): string | undefined {
   const regex = predicate.text_matches?.regex ?? predicate.text_not_matches?.regex;
-  if (regex !== undefined) return regexComplaint(regex, limits);
+  if (regex !== undefined) return validateRegex(regex, limits);
   const { exists, not_exists, text_equals, text_not_equals } = predicate;
   return (exists ?? not_exists ?? text_equals ?? text_not_equals) === undefined
     ? 'a predicate is not set or not known'
     : undefined;
 }
 
-function regexComplaint(regex: string, limits: RegexLimits): string | undefined {
+function validateRegex(regex: string, limits: RegexLimits): string | undefined {
   if (Buffer.byteLength(regex) > limits.maxTextBytes)
     return `a regular expression is longer than ${limits.maxTextBytes} bytes`;
   let size: number;

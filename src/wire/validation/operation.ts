@@ -4,7 +4,7 @@
  */
 import { type Rejection, reject } from '../../base/rejection.js';
 import type * as mesos from '../gen/mesos.js';
-import { expecting, type PayloadTable, validateCallShape } from './call-shape.js';
+import { missingFieldError, type PayloadTable, validateCallShape } from './call-shape.js';
 import { validateId } from './ids.js';
 
 const PAYLOADS: PayloadTable<mesos.Offer_Operation_Type, mesos.Offer_Operation> = {
@@ -27,23 +27,23 @@ export function validateOperation(operation: mesos.Offer_Operation): Rejection |
     validateCallShape(operation, PAYLOADS) ??
     (operation.type === 'UNKNOWN' ? reject('invalid', 'Operation type UNKNOWN cannot be performed') : undefined) ??
     (operation.id && validateId(operation.id.value, 'Operation id')) ??
-    payloadComplaint(operation)
+    validatePayload(operation)
   );
 }
 
-function payloadComplaint(operation: mesos.Offer_Operation): Rejection | undefined {
+function validatePayload(operation: mesos.Offer_Operation): Rejection | undefined {
   const { type, create, grow_volume: grow, shrink_volume: shrink, create_disk: createDisk } = operation;
-  if (type === 'CREATE') return createComplaint(create?.volumes ?? []);
-  if (type === 'GROW_VOLUME' && grow !== undefined) return growComplaint(grow);
-  if (type === 'SHRINK_VOLUME' && shrink !== undefined) return shrinkComplaint(shrink);
-  if (type === 'CREATE_DISK' && createDisk !== undefined) return createDiskComplaint(createDisk);
+  if (type === 'CREATE') return validateCreate(create?.volumes ?? []);
+  if (type === 'GROW_VOLUME' && grow !== undefined) return validateGrow(grow);
+  if (type === 'SHRINK_VOLUME' && shrink !== undefined) return validateShrink(shrink);
+  if (type === 'CREATE_DISK' && createDisk !== undefined) return validateCreateDisk(createDisk);
   return undefined;
 }
 
-function createComplaint(volumes: readonly mesos.Resource[]): Rejection | undefined {
+function validateCreate(volumes: readonly mesos.Resource[]): Rejection | undefined {
   for (const { disk } of volumes) {
-    if (disk?.persistence === undefined) return expecting('create.volumes.disk.persistence');
-    if (disk.volume === undefined) return expecting('create.volumes.disk.volume');
+    if (disk?.persistence === undefined) return missingFieldError('create.volumes.disk.persistence');
+    if (disk.volume === undefined) return missingFieldError('create.volumes.disk.volume');
     if (disk.volume.mode === 'RO') return reject('invalid', 'A persistent volume cannot be created read-only');
     const invalid = validateId(disk.persistence.id, 'Persistence id');
     if (invalid !== undefined) return invalid;
@@ -51,30 +51,30 @@ function createComplaint(volumes: readonly mesos.Resource[]): Rejection | undefi
   return undefined;
 }
 
-function growComplaint({ volume, addition }: mesos.Offer_Operation_GrowVolume): Rejection | undefined {
+function validateGrow({ volume, addition }: mesos.Offer_Operation_GrowVolume): Rejection | undefined {
   if (!((addition.scalar?.value ?? 0) > 0))
     return reject('invalid', "'grow_volume.addition' must be an amount above zero");
   if (volume.provider_id !== undefined || addition.provider_id !== undefined) {
     return reject('invalid', 'A volume of a resource provider cannot be grown');
   }
-  return resizableComplaint(volume);
+  return validateResizable(volume);
 }
 
-function shrinkComplaint({ volume, subtract }: mesos.Offer_Operation_ShrinkVolume): Rejection | undefined {
+function validateShrink({ volume, subtract }: mesos.Offer_Operation_ShrinkVolume): Rejection | undefined {
   if (!(subtract.value > 0)) return reject('invalid', "'shrink_volume.subtract' must be above zero");
   if (!(subtract.value < (volume.scalar?.value ?? 0))) {
     return reject('invalid', "'shrink_volume.subtract' must be less than the size of the volume");
   }
   if (volume.disk?.source?.type === 'MOUNT') return reject('invalid', 'A volume on a MOUNT disk cannot be shrunk');
-  return resizableComplaint(volume);
+  return validateResizable(volume);
 }
 
-function resizableComplaint(volume: mesos.Resource): Rejection | undefined {
+function validateResizable(volume: mesos.Resource): Rejection | undefined {
   if (volume.disk?.persistence === undefined) return reject('invalid', 'Only persistent volumes can be resized');
   return volume.shared === undefined ? undefined : reject('invalid', 'A shared volume cannot be resized');
 }
 
-function createDiskComplaint({
+function validateCreateDisk({
   source,
   target_type,
   target_profile,

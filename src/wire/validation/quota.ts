@@ -6,7 +6,7 @@ import { type Rejection, reject } from '../../base/rejection.js';
 import { excerpt } from '../fault.js';
 import type * as mesos from '../gen/mesos.js';
 import type * as quota from '../gen/quota.js';
-import { expecting } from './call-shape.js';
+import { missingFieldError } from './call-shape.js';
 import { DEFAULT_ROLE, validateRole } from './roles.js';
 
 /** Maximum quota for mem and disk: 1 EiB in MB. */
@@ -17,12 +17,12 @@ const MAX_OTHER = 1e12;
 export function validateQuotaConfigs(configs: readonly quota.QuotaConfig[]): Rejection | undefined {
   const roles = new Set<string>();
   for (const { role, guarantees = {}, limits = {} } of configs) {
-    const complaint =
+    const invalidReason =
       validateRole(role) ??
-      amountsComplaint(role, 'guarantee', guarantees) ??
-      amountsComplaint(role, 'limit', limits) ??
-      withinComplaint(role, guarantees, limits);
-    if (complaint !== undefined) return complaint;
+      validateAmounts(role, 'guarantee', guarantees) ??
+      validateAmounts(role, 'limit', limits) ??
+      validateWithin(role, guarantees, limits);
+    if (invalidReason !== undefined) return invalidReason;
     if (roles.has(role)) return invalid(role, 'the role is named twice');
     roles.add(role);
   }
@@ -30,18 +30,18 @@ export function validateQuotaConfigs(configs: readonly quota.QuotaConfig[]): Rej
 }
 
 export function validateQuotaRequest({ role, guarantee = [] }: quota.QuotaRequest): Rejection | undefined {
-  if (role === undefined) return expecting('quota_request.role');
-  const complaint = validateRole(role);
-  if (complaint !== undefined) return complaint;
-  if (guarantee.length === 0) return expecting('quota_request.guarantee');
+  if (role === undefined) return missingFieldError('quota_request.role');
+  const invalidReason = validateRole(role);
+  if (invalidReason !== undefined) return invalidReason;
+  if (guarantee.length === 0) return missingFieldError('quota_request.guarantee');
   const names = new Set<string>();
   for (const resource of guarantee) {
-    const wrong = guaranteeComplaint(resource);
+    const wrong = validateGuarantee(resource);
     if (wrong !== undefined) return invalid(role, `resource ${excerpt(resource.name)} ${wrong}`);
     if (names.has(resource.name)) return invalid(role, `resource ${excerpt(resource.name)} is named twice`);
     names.add(resource.name);
   }
-  return amountsComplaint(role, 'guarantee', guaranteesOf(guarantee));
+  return validateAmounts(role, 'guarantee', guaranteesOf(guarantee));
 }
 
 /** Converts the guarantee of the deprecated quota calls, a list of distinct scalars, to a map by name. */
@@ -49,7 +49,7 @@ export function guaranteesOf(guarantee: readonly mesos.Resource[]): Record<strin
   return Object.fromEntries(guarantee.map(({ name, scalar }) => [name, scalar ?? { value: 0 }]));
 }
 
-function guaranteeComplaint(resource: mesos.Resource): string | undefined {
+function validateGuarantee(resource: mesos.Resource): string | undefined {
   if (resource.type !== 'SCALAR' || resource.scalar === undefined) return 'is not a scalar';
   const isReserved =
     (resource.reservations ?? []).length > 0 ||
@@ -60,22 +60,22 @@ function guaranteeComplaint(resource: mesos.Resource): string | undefined {
   return resource.revocable === undefined && resource.shared === undefined ? undefined : 'is revocable or shared';
 }
 
-function amountsComplaint(
+function validateAmounts(
   role: string,
   what: 'guarantee' | 'limit',
   amounts: Readonly<Record<string, mesos.Value_Scalar>>,
 ): Rejection | undefined {
   for (const [name, { value }] of Object.entries(amounts)) {
     if (name === '') return invalid(role, `a ${what} has no name`);
-    const most = name === 'mem' || name === 'disk' ? MAX_MEGABYTES : MAX_OTHER;
+    const max = name === 'mem' || name === 'disk' ? MAX_MEGABYTES : MAX_OTHER;
     if (!Number.isFinite(value)) return invalid(role, `the ${what} of ${excerpt(name)} is not a finite number`);
     if (value < 0) return invalid(role, `the ${what} of ${excerpt(name)} is negative`);
-    if (value > most) return invalid(role, `the ${what} of ${excerpt(name)} is above ${most}`);
+    if (value > max) return invalid(role, `the ${what} of ${excerpt(name)} is above ${max}`);
   }
   return undefined;
 }
 
-function withinComplaint(
+function validateWithin(
   role: string,
   guarantees: Readonly<Record<string, mesos.Value_Scalar>>,
   limits: Readonly<Record<string, mesos.Value_Scalar>>,

@@ -12,11 +12,11 @@ const FORBIDDEN = /[\t-\r \x7f]/;
 
 /** Returns a rejection if `role` is not a valid role name. */
 export function validateRole(role: string): Rejection | undefined {
-  const complaint = roleComplaint(role);
-  return complaint === undefined ? undefined : reject('invalid', complaint);
+  const invalidReason = roleError(role);
+  return invalidReason === undefined ? undefined : reject('invalid', invalidReason);
 }
 
-function roleComplaint(role: string): string | undefined {
+function roleError(role: string): string | undefined {
   if (role === DEFAULT_ROLE) return undefined;
   if (role === '') return 'A role name must not be empty';
   const name = excerpt(role);

@@ -4,9 +4,9 @@ import type * as mesos from '../gen/mesos.js';
 /**
  * Returns the reason as a clause that follows "and" in an error message, or undefined if the container is unprivileged.
  */
-export function rootPowerOf(container: mesos.ContainerInfo | undefined): string | undefined {
+export function rootEquivalenceReason(container: mesos.ContainerInfo | undefined): string | undefined {
   if (container?.type === 'DOCKER') return 'containers of a Docker engine run as their image says';
   const { capability_info, effective_capabilities, bounding_capabilities } = container?.linux_info ?? {};
-  const asked = [capability_info, effective_capabilities, bounding_capabilities];
-  return asked.some((info) => (info?.capabilities ?? []).length > 0) ? 'this one asks for capabilities' : undefined;
+  const requested = [capability_info, effective_capabilities, bounding_capabilities];
+  return requested.some((info) => (info?.capabilities ?? []).length > 0) ? 'this one asks for capabilities' : undefined;
 }

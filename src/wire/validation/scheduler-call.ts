@@ -5,7 +5,7 @@
 import { type Rejection, reject } from '../../base/rejection.js';
 import type * as mesos from '../gen/mesos.js';
 import type * as scheduler from '../gen/scheduler.js';
-import { expecting, failedCall, type PayloadTable, validatePayload, validateUuid } from './call-shape.js';
+import { missingFieldError, withCallErrorPrefix, type PayloadTable, validatePayload, validateUuid } from './call-shape.js';
 
 const PAYLOADS: PayloadTable<scheduler.Call_Type, scheduler.Call> = {
   UNKNOWN: null,
@@ -33,18 +33,18 @@ const PAYLOADS: PayloadTable<scheduler.Call_Type, scheduler.Call> = {
  * authenticated principal, if any. UNKNOWN passes and later gets 501.
  */
 export function validateSchedulerCall(call: scheduler.Call, principal?: string): Rejection | undefined {
-  return failedCall('scheduler', complaint(call, principal));
+  return withCallErrorPrefix('scheduler', validateCall(call, principal));
 }
 
-function complaint(call: scheduler.Call, principal: string | undefined): Rejection | undefined {
-  if (call.type === undefined) return expecting('type');
-  if (call.type === 'SUBSCRIBE') return subscribeComplaint(call, principal);
-  if (call.framework_id === undefined) return expecting('framework_id');
-  return validatePayload(call, call.type, PAYLOADS) ?? payloadComplaint(call, call.framework_id);
+function validateCall(call: scheduler.Call, principal: string | undefined): Rejection | undefined {
+  if (call.type === undefined) return missingFieldError('type');
+  if (call.type === 'SUBSCRIBE') return validateSubscribe(call, principal);
+  if (call.framework_id === undefined) return missingFieldError('framework_id');
+  return validatePayload(call, call.type, PAYLOADS) ?? payloadError(call, call.framework_id);
 }
 
-function subscribeComplaint(call: scheduler.Call, principal: string | undefined): Rejection | undefined {
-  if (call.subscribe === undefined) return expecting('subscribe');
+function validateSubscribe(call: scheduler.Call, principal: string | undefined): Rejection | undefined {
+  if (call.subscribe === undefined) return missingFieldError('subscribe');
   const info = call.subscribe.framework_info;
   // Some clients send an empty id where they have none yet.
   if ((call.framework_id?.value ?? '') !== (info.id?.value ?? '')) {
@@ -59,7 +59,7 @@ function subscribeComplaint(call: scheduler.Call, principal: string | undefined)
   return undefined;
 }
 
-function payloadComplaint(call: scheduler.Call, frameworkId: mesos.FrameworkID): Rejection | undefined {
+function payloadError(call: scheduler.Call, frameworkId: mesos.FrameworkID): Rejection | undefined {
   switch (call.type) {
     case 'ACKNOWLEDGE':
       return call.acknowledge && validateUuid(call.acknowledge.uuid, 'acknowledge.uuid');
@@ -77,5 +77,5 @@ function payloadComplaint(call: scheduler.Call, frameworkId: mesos.FrameworkID):
 function operationAcknowledgement(payload: scheduler.Call_AcknowledgeOperationStatus): Rejection | undefined {
   const invalid = validateUuid(payload.uuid, 'acknowledge_operation_status.uuid');
   if (invalid !== undefined) return invalid;
-  return payload.agent_id === undefined ? expecting('acknowledge_operation_status.agent_id') : undefined;
+  return payload.agent_id === undefined ? missingFieldError('acknowledge_operation_status.agent_id') : undefined;
 }

@@ -3,7 +3,7 @@ import { type Rejection, reject } from '../../base/rejection.js';
 import { excerpt } from '../fault.js';
 import type * as api from '../gen/mesoctl-api.js';
 import type * as security from '../gen/mesoctl-security.js';
-import { expecting } from './call-shape.js';
+import { missingFieldError } from './call-shape.js';
 import { validateRole } from './roles.js';
 
 /** Account names are principals. Basic authentication rules out colons, and Mesos frameworks need slashes. */
@@ -11,7 +11,7 @@ const USER_NAME = /^[A-Za-z0-9][A-Za-z0-9._@+/-]{0,127}$/;
 /** Matches Unix user names on agents. */
 const SYSTEM_USER = /^[^\s:,/]{1,64}$/;
 /** Maximum total size of an account's allowed roles and users, which are embedded in its tickets. */
-const MAX_BOUND_BYTES = 1_024;
+const MAX_RESTRICTION_BYTES = 1_024;
 const MIN_PASSWORD_BYTES = 12;
 const MAX_PASSWORD_BYTES = 256;
 /** About 100 years. A larger value is probably in the wrong unit. */
@@ -20,11 +20,11 @@ const MAX_USES = 100_000;
 
 export function validateSecurityCall(call: api.Call): Rejection | undefined {
   const { create_token, delete_token, delete_user, get_ticket, set_user } = call;
-  if (call.type === 'GET_TICKET' && get_ticket?.agent_id === '') return expecting('get_ticket.agent_id');
+  if (call.type === 'GET_TICKET' && get_ticket?.agent_id === '') return missingFieldError('get_ticket.agent_id');
   if (call.type === 'SET_USER' && set_user !== undefined) return validateUser(set_user);
-  if (call.type === 'DELETE_USER' && delete_user?.name === '') return expecting('delete_user.name');
+  if (call.type === 'DELETE_USER' && delete_user?.name === '') return missingFieldError('delete_user.name');
   if (call.type === 'CREATE_TOKEN' && create_token !== undefined) return validateToken(create_token);
-  if (call.type === 'DELETE_TOKEN' && delete_token?.id === '') return expecting('delete_token.id');
+  if (call.type === 'DELETE_TOKEN' && delete_token?.id === '') return missingFieldError('delete_token.id');
   return undefined;
 }
 
@@ -32,33 +32,33 @@ function validateUser({ create, level, name, password, roles, run_as }: security
   if (!USER_NAME.test(name))
     return invalid('set_user.name', 'to be 1 to 128 letters, digits and . _ @ + / -, the first a letter or digit');
   if (level === 'UNKNOWN_LEVEL') return invalid('set_user.level', 'to be VIEW, OPERATE, ADMIN or FRAMEWORK');
-  if (create === true && level === undefined) return expecting('set_user.level');
+  if (create === true && level === undefined) return missingFieldError('set_user.level');
   const bytes = Buffer.byteLength(password ?? '');
   if (bytes > 0 && (bytes < MIN_PASSWORD_BYTES || bytes > MAX_PASSWORD_BYTES))
     return invalid('set_user.password', `to have ${MIN_PASSWORD_BYTES} to ${MAX_PASSWORD_BYTES} bytes`);
-  return validateBounds(roles?.names ?? [], run_as?.names ?? []);
+  return validateRestrictions(roles?.names ?? [], run_as?.names ?? []);
 }
 
 /** Validates an account's allowed roles and users. A role may be a pattern such as `eng/%`. */
-function validateBounds(roles: readonly string[], runAs: readonly string[]): Rejection | undefined {
+function validateRestrictions(roles: readonly string[], runAs: readonly string[]): Rejection | undefined {
   for (const role of roles) {
-    const complaint = validateRole(role.replace(/\/%$/, ''));
-    if (complaint !== undefined) return complaint;
+    const invalidReason = validateRole(role.replace(/\/%$/, ''));
+    if (invalidReason !== undefined) return invalidReason;
   }
   const user = runAs.find((name) => !SYSTEM_USER.test(name));
   if (user !== undefined) return reject('invalid', `${excerpt(user)} cannot be a user of an agent`);
-  return Buffer.byteLength([...roles, ...runAs].join(' ')) <= MAX_BOUND_BYTES
+  return Buffer.byteLength([...roles, ...runAs].join(' ')) <= MAX_RESTRICTION_BYTES
     ? undefined
     : reject(
         'invalid',
-        `An account can be bound to ${MAX_BOUND_BYTES} bytes of roles and users: 'eng/%' is all below eng`,
+        `An account can be bound to ${MAX_RESTRICTION_BYTES} bytes of roles and users: 'eng/%' is all below eng`,
       );
 }
 
 function validateToken(token: security.CreateToken): Rejection | undefined {
   const { join, replaces_agent, ttl_seconds: ttl, user, uses } = token;
   if (join === 'UNKNOWN_ROLE') return invalid('create_token.join', 'to be MASTER or AGENT');
-  if (user === '') return expecting('create_token.user');
+  if (user === '') return missingFieldError('create_token.user');
   if (user !== undefined && join !== undefined)
     return reject('invalid', "Expecting one of 'create_token.user' and 'create_token.join'");
   if (ttl !== undefined && !(ttl >= 0 && ttl <= MAX_TTL_SECONDS))
@@ -68,7 +68,7 @@ function validateToken(token: security.CreateToken): Rejection | undefined {
   if (uses !== undefined && uses > MAX_USES) return invalid('create_token.uses', `to be at most ${MAX_USES}`);
   if (join !== 'AGENT' && replaces_agent !== undefined)
     return invalid('create_token.replaces_agent', 'only to join as AGENT');
-  return replaces_agent === '' ? expecting('create_token.replaces_agent') : undefined;
+  return replaces_agent === '' ? missingFieldError('create_token.replaces_agent') : undefined;
 }
 
 function invalid(path: string, what: string): Rejection {

@@ -82,11 +82,11 @@ function validateWrite({ changes = [], lease, namespace }: store.Write): Rejecti
 function validateChange({ delete: isDeleted = false, key, value }: store.Change): Rejection | undefined {
   const invalid = validateKey('store_write.changes.key', key);
   if (invalid !== undefined) return invalid;
-  const shown = excerpt(key);
+  const quoted = excerpt(key);
   if (isDeleted === (value !== undefined))
-    return reject('invalid', `Expecting 'value' or 'delete' for the key ${shown}`);
+    return reject('invalid', `Expecting 'value' or 'delete' for the key ${quoted}`);
   if ((value?.length ?? 0) > MAX_VALUE_BYTES)
-    return reject('invalid', `Expecting the value of ${shown} to have at most ${MAX_VALUE_BYTES} bytes`);
+    return reject('invalid', `Expecting the value of ${quoted} to have at most ${MAX_VALUE_BYTES} bytes`);
   return undefined;
 }
 

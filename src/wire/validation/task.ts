@@ -15,7 +15,7 @@ export function validateTaskInfo(task: mesos.TaskInfo): Rejection | undefined {
   return (
     validateId(task.task_id.value, 'task_id') ??
     (task.kill_policy && validateKillPolicy(task.kill_policy)) ??
-    durationComplaint(task.max_completion_time, 'max_completion_time') ??
+    validateDuration(task.max_completion_time, 'max_completion_time') ??
     (task.check && validateCheck(task.check)) ??
     (task.health_check && validateHealthCheck(task.health_check)) ??
     (task.command && validateCommandInfo(task.command)) ??
@@ -25,21 +25,21 @@ export function validateTaskInfo(task: mesos.TaskInfo): Rejection | undefined {
 }
 
 export function validateKillPolicy(policy: mesos.KillPolicy): Rejection | undefined {
-  return durationComplaint(policy.grace_period, 'kill_policy.grace_period');
+  return validateDuration(policy.grace_period, 'kill_policy.grace_period');
 }
 
 /** Returns the first validation error of an executor, if any. */
 export function validateExecutorInfo(executor: mesos.ExecutorInfo): Rejection | undefined {
   return (
-    typeComplaint(executor) ??
+    validateType(executor) ??
     validateId(executor.executor_id.value, 'executor_id') ??
-    durationComplaint(executor.shutdown_grace_period, 'shutdown_grace_period') ??
+    validateDuration(executor.shutdown_grace_period, 'shutdown_grace_period') ??
     (executor.command && validateCommandInfo(executor.command)) ??
     (executor.container && validateContainerInfo(executor.container))
   );
 }
 
-function typeComplaint(executor: mesos.ExecutorInfo): Rejection | undefined {
+function validateType(executor: mesos.ExecutorInfo): Rejection | undefined {
   if (executor.type === 'CUSTOM' && executor.command === undefined) {
     return reject('invalid', "An executor of type CUSTOM must have 'command'");
   }
@@ -54,7 +54,7 @@ function typeComplaint(executor: mesos.ExecutorInfo): Rejection | undefined {
     : reject('invalid', 'The container of an executor of type DEFAULT must not have an image');
 }
 
-function durationComplaint(duration: mesos.DurationInfo | undefined, path: string): Rejection | undefined {
+function validateDuration(duration: mesos.DurationInfo | undefined, path: string): Rejection | undefined {
   return duration === undefined || duration.nanoseconds >= 0
     ? undefined
     : reject('invalid', `'${path}' must not be negative`);

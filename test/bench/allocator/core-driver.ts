@@ -7,7 +7,7 @@ import { seededRandom } from '../../../src/base/random.js';
 import { createMasterCore, type MasterCore } from '../../../src/daemon/master/core/master-core.js';
 import type { ConnectionId, MasterEffect, MasterEvent } from '../../../src/daemon/master/core/protocol.js';
 import { applyOperation } from '../../../src/daemon/master/registry/registry-machine.js';
-import { NOBODY } from '../../../src/security/caller.js';
+import { ANONYMOUS_CALLER } from '../../../src/security/caller.js';
 import { ALLOWS_EVERYTHING } from '../../../src/security/rules/approver.js';
 import type * as link from '../../../src/wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
@@ -85,7 +85,7 @@ export class CoreDriver {
 
 export function agentFrame(connectionId: ConnectionId, body: Partial<link.AgentFrame>): MasterEvent {
   const frame = { channel: 1, sequence: 1, term: 1, ...body };
-  return { kind: 'agent-frame', connectionId, channel: 1, remoteIp: '127.0.0.1', caller: NOBODY, frame };
+  return { kind: 'agent-frame', connectionId, channel: 1, remoteIp: '127.0.0.1', caller: ANONYMOUS_CALLER, frame };
 }
 
 /** Machine `number` with an agent of Mesos' benchmarks, on a connection of its own. */
@@ -107,7 +107,7 @@ export function subscription(
     requestId: driver.newId(),
     connectionId,
     streamId: streamIdOf(connectionId),
-    caller: NOBODY,
+    caller: ANONYMOUS_CALLER,
     call: { type: 'SUBSCRIBE', subscribe },
   };
 }
@@ -117,7 +117,7 @@ export function schedulerCall(driver: CoreDriver, connectionId: ConnectionId, ca
     kind: 'scheduler-call',
     requestId: driver.newId(),
     streamId: streamIdOf(connectionId),
-    caller: NOBODY,
+    caller: ANONYMOUS_CALLER,
     call,
   };
 }

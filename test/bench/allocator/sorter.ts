@@ -3,7 +3,7 @@
  * agent while all frameworks hold something (the whole allocator, not its sorter alone), and UpdateAllocation: one holding
  * of many objects, turned into volumes and back.
  */
-import { ClusterTotals, Measure, ScalarNames } from '../../../src/offers/allocator/quantities.js';
+import { ClusterTotals, AmountsBuffer, ScalarNames } from '../../../src/offers/allocator/quantities.js';
 import { ShareTable } from '../../../src/offers/allocator/share-table.js';
 import { SiblingOrder } from '../../../src/offers/allocator/sibling-order.js';
 import { Resources } from '../../../src/offers/resources/resources.js';
@@ -24,7 +24,7 @@ export function measureSorter(table: Table, agents: number, clients: number, rep
 function fullSort(table: Table, agents: number, clients: number, repetitions: number): void {
   const names = new ScalarNames(new Set());
   const totals = new ClusterTotals();
-  const measure = new Measure(names);
+  const measure = new AmountsBuffer(names);
   const shares = new ShareTable(totals, names);
   const order = new SiblingOrder(shares);
   for (let i = 0; i < agents; i++) totals.change(measure.take(AGENT_TOTAL), 1);

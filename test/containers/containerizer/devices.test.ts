@@ -5,13 +5,13 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { ContainerSpec } from '../../../src/runtime/containerizer.js';
-import { judgeIsolators, readMachineFacts } from '../../../src/runtime/isolators/requirements.js';
+import { evaluateIsolators, probeIsolationSupport } from '../../../src/runtime/isolators/requirements.js';
 import { makeNvidiaTree, uuidOf } from '../../harness/nvidia-tree.js';
 import { AgentProcess } from './agent-driver.js';
 import { ACCOUNTING, Agent, NAMESPACES } from './fixture.js';
 import { makeLayers, rootOf } from './image-layers.js';
 
-const findings = judgeIsolators(await readMachineFacts());
+const findings = evaluateIsolators(await probeIsolationSupport());
 const lack = findings.find(({ isolator }) => isolator === 'cgroups/devices')?.missing;
 // The prerequisites of the tier cannot express that the kernel must support device filters for cgroups.
 const canRun = lack === undefined;

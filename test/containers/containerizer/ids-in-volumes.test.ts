@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { ContainerSpec, ContainerVolume } from '../../../src/runtime/containerizer.js';
 import { getSupervisorPath } from '../../../src/runtime/supervisor-path.js';
-import { findIdsLack } from '../../../src/runtime/volumes/ids-in-volumes.js';
+import { probeIdMappedMounts } from '../../../src/runtime/volumes/ids-in-volumes.js';
 import { ACCOUNTING, Agent, NAMESPACES } from './fixture.js';
 import { makeLayers, rootOf } from './image-layers.js';
 
@@ -160,7 +160,7 @@ describe('persistent volumes with namespaces/user', () => {
   });
 
   it('cost no container its wall by a fault that passes', async () => {
-    const lack = findIdsLack([volume, join(dir, 'gone')], getSupervisorPath());
+    const lack = probeIdMappedMounts([volume, join(dir, 'gone')], getSupervisorPath());
     await expect(lack).rejects.toThrow(`cannot find out how to mount the persistent volumes: ${dir}/gone: ENOENT`);
   });
 

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { BridgeFinding } from '../../../src/runtime/network/bridge/firewalls.js';
+import type { BridgeProblem } from '../../../src/runtime/network/bridge/firewalls.js';
 import { FakeHost } from '../../harness/fake-host.js';
 import { until } from '../../harness/process.mjs';
 import { BridgeAgent, call, FakeContainer, isAnswered, serve } from './bridge-fixture.js';
@@ -286,7 +286,7 @@ describe('the network bridge', () => {
     machine.shell(firewall);
     expect((await attach(agent)).dnsForwarder).toBeUndefined();
 
-    const [finding] = (await agent.ask('diagnoseDns')) as BridgeFinding[];
+    const [finding] = (await agent.ask('diagnoseDns')) as BridgeProblem[];
     machine.shell(finding?.remedy ?? 'false');
     expect(await agent.ask('diagnoseDns')).toEqual([]);
     const { dnsForwarder = '', network } = await attach(startAgent('other'));
@@ -400,7 +400,7 @@ describe('the network bridge', () => {
     await Promise.all([container.serve(80), serve(neighbour, 82, servers)]);
     expect(isAnswered(container.network, NEIGHBOUR, 82)).toBe(false);
 
-    const [finding, ...others] = (await agent.ask('diagnose')) as BridgeFinding[];
+    const [finding, ...others] = (await agent.ask('diagnose')) as BridgeProblem[];
     expect(others).toEqual([]);
     machine.shell(finding?.remedy ?? 'false');
     expect(call(container.network, NEIGHBOUR, 82)).toBe(MACHINE);

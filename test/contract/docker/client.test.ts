@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { EnginePull } from '../../../src/runtime/docker/engine/engine.js';
-import { EngineClient } from '../../../src/runtime/docker/engine/engine-client.js';
+import { DockerEngineClient } from '../../../src/runtime/docker/engine/engine-client.js';
 import { FakeEngine } from '../../harness/fake-engine.js';
 
 const never = new AbortController().signal;
@@ -13,20 +13,20 @@ const CONFIG = { Image: 'test', Entrypoint: ['sleep', '60'], HostConfig: { Netwo
 
 let directory: string;
 let engine: FakeEngine;
-let client: EngineClient;
+let client: DockerEngineClient;
 
 beforeEach(async () => {
   directory = mkdtempSync(join(tmpdir(), 'mesoctl-client-'));
   engine = await FakeEngine.start(join(directory, 'docker.sock'));
-  client = new EngineClient({ socket: engine.socketPath });
+  client = new DockerEngineClient({ socket: engine.socketPath });
 });
 afterEach(async () => {
   await engine.stop();
   rmSync(directory, { recursive: true });
 });
 
-function impatient(): EngineClient {
-  return new EngineClient({ socket: engine.socketPath }, { answerMs: 100, pullMs: 100 });
+function impatient(): DockerEngineClient {
+  return new DockerEngineClient({ socket: engine.socketPath }, { answerMs: 100, pullMs: 100 });
 }
 
 describe('an engine that is away', () => {
@@ -82,7 +82,7 @@ describe('versions of the API', () => {
     await client.info();
     expect(versionOf()).toBe('1.41');
     Object.assign(engine.versions, { ApiVersion: '1.99', MinAPIVersion: '1.44' });
-    await new EngineClient({ socket: engine.socketPath }).info();
+    await new DockerEngineClient({ socket: engine.socketPath }).info();
     expect(versionOf()).toBe('1.55');
   });
 
@@ -166,7 +166,7 @@ test('an engine is reached by an address as well, and one that talks nonsense is
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const { port } = server.address() as { readonly port: number };
-  await expect(new EngineClient({ address: { host: '127.0.0.1', port } }).info()).rejects.toMatchObject({
+  await expect(new DockerEngineClient({ address: { host: '127.0.0.1', port } }).info()).rejects.toMatchObject({
     code: 'PROTOCOL',
     message: 'the Docker engine answers what is no JSON: hello',
   });

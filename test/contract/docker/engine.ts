@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import type { Duplex } from 'node:stream';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type {
-  Engine,
+  DockerEngine,
   EngineContainerConfig,
   EngineLogEntry,
   EngineOutput,
@@ -11,7 +11,7 @@ import type {
 import { readFrames } from '../../../src/runtime/docker/engine/frames.js';
 
 export interface EngineUnderTest {
-  readonly client: Engine;
+  readonly client: DockerEngine;
   /** Has a shell and the usual programs. */
   readonly image: string;
   close(): Promise<void>;
@@ -20,7 +20,7 @@ export interface EngineUnderTest {
 const LABEL = 'mesoctl.test=here';
 
 export function describeEngine(start: () => Promise<EngineUnderTest>): void {
-  let engine: Engine;
+  let engine: DockerEngine;
   let running: EngineUnderTest;
   let count = 0;
   const never = new AbortController().signal;

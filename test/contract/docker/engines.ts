@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { EngineClient } from '../../../src/runtime/docker/engine/engine-client.js';
+import { DockerEngineClient } from '../../../src/runtime/docker/engine/engine-client.js';
 import { DockerEngine } from '../../harness/docker-engine.js';
 import { FakeEngine } from '../../harness/fake-engine.js';
 import { FakeHost } from '../../harness/fake-host.js';
@@ -12,7 +12,7 @@ export async function startFake(): Promise<EngineUnderTest> {
   const directory = mkdtempSync(join(tmpdir(), 'mesoctl-engine-'));
   const engine = await FakeEngine.start(join(directory, 'docker.sock'));
   return {
-    client: new EngineClient({ socket: engine.socketPath }),
+    client: new DockerEngineClient({ socket: engine.socketPath }),
     image: 'test:latest',
     close: async () => {
       await engine.stop();

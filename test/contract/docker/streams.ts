@@ -7,8 +7,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Logger } from '../../../src/base/system/logger.js';
 import type { ContainerSpec, ContainerTermination } from '../../../src/runtime/containerizer.js';
 import type { ContainerInit } from '../../../src/runtime/docker/container-init.js';
-import type { Engine, EngineContainerConfig } from '../../../src/runtime/docker/engine/engine.js';
-import { Execs } from '../../../src/runtime/docker/exec/execs.js';
+import type { DockerEngine, EngineContainerConfig } from '../../../src/runtime/docker/engine/engine.js';
+import { DockerExecManager } from '../../../src/runtime/docker/exec/execs.js';
 import { signalInside } from '../../../src/runtime/docker/exec/signal-inside.js';
 import { ContainerOutput } from '../../../src/runtime/docker/output/container-output.js';
 import { TaskStreams } from '../../../src/runtime/docker/streams/task-streams.js';
@@ -24,15 +24,15 @@ export function describeStreams(start: () => Promise<EngineUnderTest>): void {
   let directory: string;
   const ends = new Map<string, ContainerTermination>();
   let running: EngineUnderTest;
-  let engine: Engine;
-  let execs: Execs;
+  let engine: DockerEngine;
+  let execs: DockerExecManager;
 
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), 'mesoctl-streams-'));
     running = await start();
     engine = running.client;
     const events = { onTerminated: (end: ContainerTermination) => void ends.set(end.containerId, end) };
-    execs = new Execs({ engine, clock, events, ...LIMITS });
+    execs = new DockerExecManager({ engine, clock, events, ...LIMITS });
   });
   afterAll(async () => {
     await execs?.close();
@@ -155,7 +155,7 @@ export function describeStreams(start: () => Promise<EngineUnderTest>): void {
     const spec = specOf('exec sleep 60', { lasting: false });
     await launchSession(container, spec);
     await until('it has ended', async () => {
-      await execs.endLeft(new Map([[spec.joins, container]]));
+      await execs.killOrphans(new Map([[spec.joins, container]]));
       return ends.get(spec.containerId);
     });
     expect((await engine.findContainer(container.id))?.State.Running).toBe(true);

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { type Authority, vouch } from '../../../src/security/certificates/certificate.js';
+import { type CertificateAuthority, crossSign } from '../../../src/security/certificates/certificate.js';
 import { identityOf, newAuthority } from '../../harness/identities.js';
 import { FakeRegistry } from '../../unit/images/fake-registry.js';
 
@@ -19,7 +19,7 @@ function write(directory: string, files: Readonly<Record<string, string>>): void
 beforeAll(() => {
   scratch = mkdtempSync(join(tmpdir(), 'mesoctl-certs-'));
   write('ssl', { 'company.pem': inDirectory.certificate, README: 'not a certificate' });
-  write('.', { bundle: vouch(newAuthority(), intermediate.certificate, Date.now()) });
+  write('.', { bundle: crossSign(newAuthority(), intermediate.certificate, Date.now()) });
   vi.stubEnv('NODE_EXTRA_CA_CERTS', undefined);
   vi.stubEnv('SSL_CERT_FILE', join(scratch, 'bundle'));
   vi.stubEnv('SSL_CERT_DIR', `${scratch}/missing:${scratch}/ssl`);
@@ -29,7 +29,7 @@ afterAll(() => {
   rmSync(scratch, { recursive: true, force: true });
 });
 
-async function start(ca: Authority, options = {}): Promise<FakeRegistry> {
+async function start(ca: CertificateAuthority, options = {}): Promise<FakeRegistry> {
   const { certificate, key } = identityOf(ca, 'master');
   const registry = await FakeRegistry.start({ key: Buffer.from(key), cert: Buffer.from(certificate), ...options });
   onTestFinished(() => registry.close());

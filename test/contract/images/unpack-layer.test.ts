@@ -17,7 +17,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { copyLayers } from '../../../src/runtime/provision/layers/copy-layers.js';
 import { LayerTree } from '../../../src/runtime/provision/layers/layer-tree.js';
 import type { NodeMaker } from '../../../src/runtime/provision/layers/node-maker.js';
-import { writeLayerFacts } from '../../../src/runtime/provision/store/layer-facts.js';
+import { writeLayerMetadata } from '../../../src/runtime/provision/store/layer-facts.js';
 import { pax, type TarEntry, tar } from '../../unit/fetcher/archives.js';
 import { unpackInto } from './unpack-into.js';
 
@@ -154,7 +154,7 @@ describe('layer variants that containerd accepts', () => {
     const [tree, target] = [join(layer, 'tree'), join(scratch, 'copy')];
     for (const directory of [tree, target]) mkdirSync(directory);
     const sparse = extended({ 'GNU.sparse.size': '8000000', 'GNU.sparse.map': '5000000,4' });
-    writeLayerFacts(layer, await unpackInto(tree, tar([sparse, { path: 'lastlog', data: 'data' }])));
+    writeLayerMetadata(layer, await unpackInto(tree, tar([sparse, { path: 'lastlog', data: 'data' }])));
     await copyLayers({ layersDir: scratch, layers: ['layer'], directories: [], target });
     for (const file of [join(tree, 'lastlog'), join(target, 'lastlog')]) {
       expect([statSync(file).size, readFileSync(file).indexOf('data')]).toEqual([8_000_000, 5_000_000]);

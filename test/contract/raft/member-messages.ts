@@ -1,5 +1,5 @@
 /** Between a test and its member processes. */
-import type { MembersPicture } from '../../../src/raft/node/protocol.js';
+import type { RaftMembersView } from '../../../src/raft/node/protocol.js';
 
 export type ToMember =
   | { readonly kind: 'propose'; readonly id: number; readonly text: string }
@@ -24,6 +24,6 @@ export type FromMember =
   | { readonly kind: 'log'; readonly level: string; readonly message: string; readonly fields: unknown }
   | { readonly kind: 'done'; readonly id: number; readonly index: number }
   | { readonly kind: 'state'; readonly id: number; readonly state: string }
-  | { readonly kind: 'members'; readonly id: number; readonly members: MembersPicture }
+  | { readonly kind: 'members'; readonly id: number; readonly members: RaftMembersView }
   | { readonly kind: 'failed'; readonly id: number; readonly code: string; readonly message: string }
   | { readonly kind: 'ended'; readonly code: string | undefined; readonly message: string | undefined };

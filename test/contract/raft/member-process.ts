@@ -3,7 +3,7 @@
  * or hang its main thread, which is what these tests are about. Arguments: settings as JSON, the database file.
  */
 import { openWorker } from '../../../src/base/system/worker.js';
-import type { LeadershipPicture } from '../../../src/raft/node/protocol.js';
+import type { LeadershipView } from '../../../src/raft/node/protocol.js';
 import { RaftMember } from '../../../src/raft/node/raft-member.js';
 import type { RaftSettings } from '../../../src/raft/node/settings.js';
 import type { FromMember, ToMember } from './member-messages.js';
@@ -14,7 +14,7 @@ function tell(message: FromMember): void {
   process.send?.(message);
 }
 
-let picture: LeadershipPicture | undefined;
+let picture: LeadershipView | undefined;
 const member = new RaftMember({
   settings: JSON.parse(settings) as RaftSettings,
   openLogWorker: (port) =>

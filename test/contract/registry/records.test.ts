@@ -6,7 +6,7 @@ import { afterEach, expect, test } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { systemClock } from '../../../src/base/system/clock.js';
 import { MasterAccounts } from '../../../src/daemon/master/accounts/master-accounts.js';
-import type { RecordBook, RecordKey, RecordValue } from '../../../src/daemon/master/registry/record-book.js';
+import type { RecordStore, RecordKey, RecordValue } from '../../../src/daemon/master/registry/record-book.js';
 import { readSnapshot } from '../../../src/daemon/master/registry/registry-snapshot.js';
 import { until } from '../../harness/process.mjs';
 import { SoloRegistry } from './solo-registry.js';
@@ -38,7 +38,7 @@ const user = (id: string, value?: string): RecordValue => ({
   value: value === undefined ? undefined : Buffer.from(value),
 });
 
-function usersOf(book: RecordBook): Record<string, string> {
+function usersOf(book: RecordStore): Record<string, string> {
   return Object.fromEntries(Array.from(book.all('user'), ([id, value]) => [id, Buffer.from(value).toString()]));
 }
 

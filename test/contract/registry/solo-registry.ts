@@ -4,7 +4,7 @@ import { systemClock } from '../../../src/base/system/clock.js';
 import type { RegistryResult } from '../../../src/daemon/master/core/protocol.js';
 import { openRaft } from '../../../src/daemon/master/registry/open-raft.js';
 import { RaftRegistry } from '../../../src/daemon/master/registry/raft-registry.js';
-import type { RecordBook } from '../../../src/daemon/master/registry/record-book.js';
+import type { RecordStore } from '../../../src/daemon/master/registry/record-book.js';
 import type { RegistryLeadership } from '../../../src/daemon/master/registry/registry.js';
 import type { OpenedMember } from '../../../src/raft/node/raft-member.js';
 import type * as registry from '../../../src/wire/gen/mesoctl-registry.js';
@@ -15,7 +15,7 @@ export type Leading = Extract<RegistryLeadership, { readonly kind: 'leading' }>;
 
 export class SoloRegistry {
   readonly #registry: RaftRegistry;
-  readonly records: RecordBook;
+  readonly records: RecordStore;
   readonly #leading: Promise<Leading>;
   readonly opened: Promise<OpenedMember>;
   /** From the election to the registry in memory, ms. */

@@ -36,11 +36,11 @@ import type {
   BootstrapEvent,
   BootstrapMessage,
   Followers,
-  Introduction,
+  PeerAnnouncement,
 } from '../../../src/raft/core/bootstrap/protocol.js';
 import type { Configuration } from '../../../src/raft/core/configuration.js';
 import { isJoint } from '../../../src/raft/core/configuration.js';
-import { changedConfiguration, leftConfiguration } from '../../../src/raft/core/membership.js';
+import { changedConfiguration, leaveJointConfiguration } from '../../../src/raft/core/membership.js';
 import type { MembershipChange } from '../../../src/raft/core/protocol.js';
 import { Disk } from '../../sim/disk.js';
 
@@ -53,7 +53,7 @@ interface Directory {
 }
 
 interface Sent {
-  readonly from: Introduction;
+  readonly from: PeerAnnouncement;
   readonly to: string;
   readonly message: BootstrapMessage;
 }
@@ -310,7 +310,7 @@ export class Script {
     const leader = present(this.#leader, 'somebody leads');
     const changed = changedConfiguration(leader.configuration, this.#change);
     if (isRejection(changed)) throw new Error(changed.message);
-    leader.configuration = isJoint(changed) ? leftConfiguration(changed) : changed;
+    leader.configuration = isJoint(changed) ? leaveJointConfiguration(changed) : changed;
     this.#lines.push(`${leader.id} is configured: ${describeConfiguration(leader.configuration)}`);
     const index = ++this.#changes;
     this.#stepLeader([

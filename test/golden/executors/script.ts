@@ -26,8 +26,8 @@ import { HTTP_STATUS_OF_REJECTION } from '../../../src/base/rejection.js';
 import type {
   AgentEffect,
   AgentMessage,
-  ContainerFate,
-  DriverLetter,
+  RecoveredContainerState,
+  OutgoingDriverEvent,
 } from '../../../src/daemon/agent/core/protocol.js';
 import type * as executor from '../../../src/wire/gen/executor.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
@@ -175,8 +175,8 @@ export class Script {
 
   #restart(what: string, status: number, booted: boolean): void {
     const containerId = this.#agent.lastLaunch();
-    const ended: ContainerFate = { state: 'ended', termination: { containerId, waitStatus: status << 8 } };
-    const fate: ContainerFate = what === 'running' ? { state: 'running', pid: 100 } : ended;
+    const ended: RecoveredContainerState = { state: 'ended', termination: { containerId, waitStatus: status << 8 } };
+    const fate: RecoveredContainerState = what === 'running' ? { state: 'running', pid: 100 } : ended;
     const launches = this.#agent.launches;
     const fates = what === 'gone' ? {} : { fates: new Map([[containerId, fate]]) };
     if (booted) this.#boots += 1;
@@ -265,7 +265,7 @@ export class Script {
   }
 }
 
-function describeEvent(event: DriverLetter['event']): string {
+function describeEvent(event: OutgoingDriverEvent['event']): string {
   if (event.type === 'RECONNECT' || event.type === 'REREGISTERED') return event.type;
   const { type, acknowledged, kill, launch, launch_group, message } = event;
   const tasks = [acknowledged, kill, launch?.task, ...(launch_group?.task_group.tasks ?? [])];

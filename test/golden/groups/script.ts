@@ -18,7 +18,7 @@
  */
 import { constants } from 'node:os';
 import { present } from '../../../src/base/assert.js';
-import type { AgentEffect, AgentMessage, CheckKind, ContainerFate } from '../../../src/daemon/agent/core/protocol.js';
+import type { AgentEffect, AgentMessage, CheckKind, RecoveredContainerState } from '../../../src/daemon/agent/core/protocol.js';
 import type { ContainerTermination } from '../../../src/runtime/containerizer.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import {
@@ -118,7 +118,7 @@ export class Script {
   }
 
   #restart(words: readonly string[]): void {
-    const fates = new Map<string, ContainerFate>();
+    const fates = new Map<string, RecoveredContainerState>();
     for (const word of words.filter((one) => one.includes('='))) {
       const [task = '', what = ''] = word.split('=');
       const containerId = this.#containerOf(task);

@@ -27,7 +27,7 @@ import { Resources } from '../../../src/offers/resources/resources.js';
 import { toEndpointFormat, toPreRefinement, validateResources } from '../../../src/offers/resources/validation.js';
 import { parseValue } from '../../../src/offers/resources/value-text.js';
 import { detectResources } from '../../../src/runtime/fingerprint/detect-resources.js';
-import { type Volume, type VolumePlace, volumeUsesOf } from '../../../src/runtime/volumes/volume.js';
+import { type Volume, type VolumeDisk, volumeUsesOf } from '../../../src/runtime/volumes/volume.js';
 import { VolumeDirectories } from '../../../src/runtime/volumes/volume-directories.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { validateRole } from '../../../src/wire/validation/roles.js';
@@ -111,7 +111,7 @@ export class Script {
     }
   }
 
-  #placeOf(named: Named): VolumePlace {
+  #placeOf(named: Named): VolumeDisk {
     for (const kind of ['path', 'mount'] as const) {
       const disk = named.get(kind);
       if (disk === undefined) continue;

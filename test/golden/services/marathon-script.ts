@@ -12,8 +12,8 @@
 import { expect } from 'vitest';
 import type { ServicesEffect, ServicesEvent } from '../../../src/services/core/protocol.js';
 import { matchInSlices } from '../../../src/services/placement/match-offers.js';
-import { giveServicePorts } from '../../../src/services/placement/service-ports.js';
-import { Desk } from '../../../src/services/shell/desk.js';
+import { assignServicePorts } from '../../../src/services/placement/service-ports.js';
+import { RequestDispatcher } from '../../../src/services/shell/desk.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { World } from '../../sim/services/world.js';
 import { startPort, type TestPort } from '../../unit/services/http/fixture.js';
@@ -43,14 +43,14 @@ export class MarathonScript implements GoldenScript {
   readonly #world: World = new World({
     core: {
       match: matchInSlices,
-      giveServicePorts,
+      giveServicePorts: assignServicePorts,
       random: { next: () => 0 },
       uuid: () => `${UUID}${String(++this.#uuids).padStart(12, '0')}`,
     },
     arrange: (events) => [events.map((event) => this.#complete(event))],
     onEffect: (effect) => this.#see(effect),
   });
-  readonly #desk = new Desk({
+  readonly #desk = new RequestDispatcher({
     machine: this.#world.core,
     listedRoles: () => undefined,
     post: (event) => {

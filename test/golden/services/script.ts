@@ -29,17 +29,17 @@
 import { present } from '../../../src/base/assert.js';
 import { isRejection } from '../../../src/base/rejection.js';
 import { parseDuration } from '../../../src/base/text/duration.js';
-import { conditionOf } from '../../../src/services/core/condition.js';
+import { marathonConditionOf } from '../../../src/services/core/condition.js';
 import { parseTaskId } from '../../../src/services/core/instance-id.js';
 import { type Instance, taskIdsOf } from '../../../src/services/core/model.js';
 import { appStatusOf } from '../../../src/services/core/problems.js';
 import type {
-  Answer,
+  AppChangeResult,
   AppChange,
-  Change,
+  ServicesChange,
   ProbeResult,
   ServicesEffect,
-  Told,
+  PublishedEvent,
 } from '../../../src/services/core/protocol.js';
 import { previousReleaseOf, withInstances } from '../../../src/services/core/releases.js';
 import type { AppSpec, Constraint, RolloutSpec } from '../../../src/services/spec/app-spec.js';
@@ -190,7 +190,7 @@ export class ServicesScript implements GoldenScript {
     return this.#ask({ type: 'apps', apps: [this.#change(id, spec)], force });
   }
 
-  #ask(change: Change): number {
+  #ask(change: ServicesChange): number {
     return this.#world.ask(change);
   }
 
@@ -321,7 +321,7 @@ export class ServicesScript implements GoldenScript {
     const where = place === undefined ? '' : ` on ${place.agentId}`;
     const task = incarnation === 1 ? '' : `, task ${incarnation}`;
     const ready = isReady ? ', ready' : '';
-    return `${this.#nameOf(id)} ${this.#versionOf(appId, version)} ${conditionOf(instance)}${where}${task}${ready}`;
+    return `${this.#nameOf(id)} ${this.#versionOf(appId, version)} ${marathonConditionOf(instance)}${where}${task}${ready}`;
   }
 
   /* -------------------------------------------------------------- the trace */
@@ -345,7 +345,7 @@ export class ServicesScript implements GoldenScript {
     return `${verb} ${version}: ${name}${incarnation === 1 ? '' : ` (task ${incarnation})`}`;
   }
 
-  #tell({ type, body }: Told): void {
+  #tell({ type, body }: PublishedEvent): void {
     if (type === 'instance_changed_event' && body.condition === 'Scheduled') this.#nameOf(String(body.instanceId));
     if (type === 'deployment_success') this.#trace.push('deployed');
     if (type === 'deployment_failed') this.#trace.push(`deployment failed: ${body.reason}`);
@@ -354,7 +354,7 @@ export class ServicesScript implements GoldenScript {
       this.#trace.push(`rollout of ${body.appId}: ${body.state}`);
   }
 
-  #wordOf(answer: Answer | undefined): string | undefined {
+  #wordOf(answer: AppChangeResult | undefined): string | undefined {
     if (answer === undefined) return 'no answer';
     if (answer.type === 'deployed' || answer.type === 'done') return undefined;
     if (answer.type === 'refused') return `refused ${answer.status}: ${answer.message}`;

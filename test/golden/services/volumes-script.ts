@@ -24,8 +24,8 @@ import { parseDuration } from '../../../src/base/text/duration.js';
 import { applyOperation } from '../../../src/offers/resources/operations.js';
 import { parseTaskId } from '../../../src/services/core/instance-id.js';
 import { taskIdOf } from '../../../src/services/core/model.js';
-import type { Change, ServicesEffect } from '../../../src/services/core/protocol.js';
-import { reserve } from '../../../src/services/placement/reserved-resources.js';
+import type { ServicesChange, ServicesEffect } from '../../../src/services/core/protocol.js';
+import { buildReserveOperations } from '../../../src/services/placement/reserved-resources.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { ROLE, resourcesOf } from '../../sim/services/reserving-cluster.js';
@@ -54,10 +54,10 @@ export class VolumesScript implements GoldenScript {
     return [...answers.flatMap((it) => (it?.type === 'refused' ? `refused: ${it.message}` : [])), ...this.#trace];
   }
 
-  #changeOf(verb: string, [id = '', ...words]: readonly string[]): Change | undefined {
+  #changeOf(verb: string, [id = '', ...words]: readonly string[]): ServicesChange | undefined {
     const { apps, deployments } = this.#world.core.view;
     const app = apps.get(id);
-    const change = (spec: AppSpec | null): Change => {
+    const change = (spec: AppSpec | null): ServicesChange => {
       const restarts = words.includes('again');
       return { type: 'apps', apps: [{ id, spec, basedOn: app?.version ?? null, restarts }], force: true };
     };
@@ -132,7 +132,7 @@ export class VolumesScript implements GoldenScript {
     const volumes = resourcesOf('disk:10')
       .toWire()
       .map((resource) => ({ ...resource, disk }));
-    for (const operation of reserve(volumes, { frameworkId: 'other', instanceId: FOREIGN, role: ROLE }).operations) {
+    for (const operation of buildReserveOperations(volumes, { frameworkId: 'other', instanceId: FOREIGN, role: ROLE }).operations) {
       const total = applyOperation(present(totals.get(name), name), operation);
       if (isRejection(total)) throw new Error(total.message);
       totals.set(name, total);

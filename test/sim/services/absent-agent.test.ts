@@ -6,8 +6,8 @@ import { chooseInstance, explainMissingTask } from '../../../src/cli/app/exec-ap
 import { absentHostsOf } from '../../../src/cli/app/log-tasks.js';
 import { explainState } from '../../../src/cli/app/why-app.js';
 import { type Instance, taskIdOf } from '../../../src/services/core/model.js';
-import { changeOfInstance } from '../../../src/services/dns/named-task.js';
-import { instanceReportsOf, reportOf } from '../../../src/services/http/own-apps.js';
+import { dnsChangeOfInstance } from '../../../src/services/dns/named-task.js';
+import { instanceReportsOf, appReportOf } from '../../../src/services/http/own-apps.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { appSpec, httpCheck } from './specs.js';
 import { World } from './world.js';
@@ -46,11 +46,11 @@ function startWorld(healthChecks: AppSpec['healthChecks']) {
   const report = (id: string) => {
     const { view } = world.core;
     const app = present(view.apps.get(id), 'the app exists');
-    return { ...reportOf(view, app, [], world.unixMs), instances: instanceReportsOf(view, app, world.unixMs) };
+    return { ...appReportOf(view, app, [], world.unixMs), instances: instanceReportsOf(view, app, world.unixMs) };
   };
   const published = () =>
     instances()
-      .filter((instance) => changeOfInstance(world.core.view, instance).task !== undefined)
+      .filter((instance) => dnsChangeOfInstance(world.core.view, instance).task !== undefined)
       .map((instance) => `${instance.appId} ${agentOf(instance)}`)
       .sort();
   probe([]);

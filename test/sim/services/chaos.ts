@@ -3,12 +3,12 @@
  * effects, and people change their minds. What has to hold is checked at each effect, and when the faults are over.
  */
 import { type Random, seededRandom } from '../../../src/base/random.js';
-import { isEnding } from '../../../src/services/core/containers.js';
+import { isPodTerminating } from '../../../src/services/core/containers.js';
 import { parseTaskId } from '../../../src/services/core/instance-id.js';
 import { type Instance, taskIdsOf } from '../../../src/services/core/model.js';
-import type { Change, ServicesEffect } from '../../../src/services/core/protocol.js';
-import { leastReady } from '../../../src/services/core/reconcile-app.js';
-import type { PassInput, PassResult } from '../../../src/services/placement/placement.js';
+import type { ServicesChange, ServicesEffect } from '../../../src/services/core/protocol.js';
+import { minReadyInstances } from '../../../src/services/core/reconcile-app.js';
+import type { PlacementInput, PlacementResult } from '../../../src/services/placement/placement.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { isTerminal } from '../../../src/wire/task-state.js';
 import type { FakeTask } from './cluster.js';
@@ -122,7 +122,7 @@ export class Chaos {
     return [...this.#world.cluster.tasks.values()].filter(({ state }) => !isTerminal(state));
   }
 
-  #change(): Change {
+  #change(): ServicesChange {
     const { view } = this.#world.core;
     const id = this.#pick(APPS);
     const app = view.apps.get(id);
@@ -166,7 +166,7 @@ export class Chaos {
   }
 
   /** At times it keeps offers, as one does that has too much under way. */
-  *#match(input: PassInput): Generator<undefined, PassResult, undefined> {
+  *#match(input: PlacementInput): Generator<undefined, PlacementResult, undefined> {
     const keeps = this.#hasFaults && this.#random.next() < 0.3;
     if (this.#hasFaults && this.#random.next() < 0.3) yield;
     const result = yield* simpleMatch(input);
@@ -217,7 +217,7 @@ export class Chaos {
       if (app === undefined || app.isDeleting) continue;
       const instances = this.#world.core.view.instancesOf(id);
       const ended = [...before].filter((instance) => isEndedWhileWell(instances.get(instance)));
-      if (ended.length > 0 && this.#readyOf(id).size < leastReady(app.spec))
+      if (ended.length > 0 && this.#readyOf(id).size < minReadyInstances(app.spec))
         throw new Violation(`${id}: ${ended.length} are ended and only ${this.#readyOf(id).size} are left ready`);
     }
   }
@@ -268,7 +268,7 @@ export class Chaos {
 
 /** A pod may have been told in the same step that a container is ill, or has failed. */
 function isEndedWhileWell(instance: Instance | undefined): boolean {
-  if (instance?.phase !== 'stopping' || isEnding(instance)) return false;
+  if (instance?.phase !== 'stopping' || isPodTerminating(instance)) return false;
   return (instance.containers ?? []).every(({ isHealthy }) => isHealthy !== false);
 }
 

@@ -1,8 +1,8 @@
 /** Jobs in virtual time: their commands begin when their tasks arrive, and do what the test says. */
 import { seededRandom } from '../../../src/base/random.js';
 import type { JobSpec, RunSpec, Schedule } from '../../../src/services/jobs/job-spec.js';
-import { Jobs } from '../../../src/services/jobs/jobs.js';
-import type { JobAnswer, JobChange, Run } from '../../../src/services/jobs/protocol.js';
+import { JobScheduler } from '../../../src/services/jobs/jobs.js';
+import type { JobChangeResult, JobChange, Run } from '../../../src/services/jobs/protocol.js';
 import { runIdOf } from '../../../src/services/jobs/run.js';
 import { nextDue } from '../../../src/services/jobs/schedule/next-due.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
@@ -50,12 +50,12 @@ export class JobWorld extends World {
   readonly #begunTasks = new WeakSet<FakeTask>();
 
   constructor(options: Omit<WorldOptions, 'jobs'> = {}) {
-    super({ ...options, jobs: () => new Jobs({ random: seededRandom(options.seed ?? 1), nextDue }) });
+    super({ ...options, jobs: () => new JobScheduler({ random: seededRandom(options.seed ?? 1), nextDue }) });
     this.cluster.addAgent('a1', 100);
   }
 
   /** Asks, and waits for the answer. */
-  answerTo(change: JobChange): JobAnswer | undefined {
+  answerTo(change: JobChange): JobChangeResult | undefined {
     const id = this.askJobs(change);
     this.settle();
     return this.jobAnswers.get(id);

@@ -1,6 +1,6 @@
 /** A world for apps with persistent volumes: the real placement, and agents with disks of which the core is told. */
 import { present } from '../../../src/base/assert.js';
-import type { AgentFacts } from '../../../src/services/core/protocol.js';
+import type { SchedulerAgent } from '../../../src/services/core/protocol.js';
 import { matchInSlices } from '../../../src/services/placement/match-offers.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { readPod } from '../../../src/services/spec/read-pod.js';
@@ -40,7 +40,7 @@ export function residentPodSpec(id: string, given: Partial<AppSpec> = {}): AppSp
 
 export class ResidentWorld extends World {
   declare readonly cluster: ReservingCluster;
-  readonly #facts = new Map<string, AgentFacts>();
+  readonly #facts = new Map<string, SchedulerAgent>();
 
   constructor(options: WorldOptions = {}) {
     super({ ...options, cluster: new ReservingCluster(), core: { match: matchInSlices } });
@@ -56,7 +56,7 @@ export class ResidentWorld extends World {
     this.tellOf(id);
   }
 
-  tellOf(id: string, changes: Partial<AgentFacts> = {}): void {
+  tellOf(id: string, changes: Partial<SchedulerAgent> = {}): void {
     const facts = { id, host: id, isDraining: false, attributes: [], ...changes };
     this.#facts.set(id, facts);
     this.post({ kind: 'agents', changed: [facts], gone: [], isWhole: false });

@@ -1,11 +1,11 @@
 /** A pass that looks at cpus only, and puts each task where most is left: the core's own rules show best without those of placement. */
-import type { PassInput, PassResult, PlacedTask } from '../../../src/services/placement/placement.js';
+import type { PlacementInput, PlacementResult, PlacedTask } from '../../../src/services/placement/placement.js';
 import type { PodSpec } from '../../../src/services/spec/pod-spec.js';
 
-export function* simpleMatch({ offers, demands, agents, at }: PassInput): Generator<undefined, PassResult, undefined> {
+export function* simpleMatch({ offers, demands, agents, at }: PlacementInput): Generator<undefined, PlacementResult, undefined> {
   const left = new Map(offers.map((offer) => [offer.id.value, cpusOf(offer)]));
   const placed: PlacedTask[] = [];
-  const rejects = new Map<string, PassResult['rejects'] extends ReadonlyMap<string, infer R> ? R : never>();
+  const rejects = new Map<string, PlacementResult['rejects'] extends ReadonlyMap<string, infer R> ? R : never>();
   for (const { id, spec, waiting } of demands)
     for (const task of waiting) {
       const open = offers.filter(({ id: { value }, agent_id }) => {
@@ -52,6 +52,6 @@ function asGroup(placed: PlacedTask, pod: PodSpec): PlacedTask {
   return { ...placed, place: { ...placed.place, containers }, group };
 }
 
-function cpusOf({ resources }: PassInput['offers'][number]): number {
+function cpusOf({ resources }: PlacementInput['offers'][number]): number {
   return resources?.find(({ name }) => name === 'cpus')?.scalar?.value ?? 0;
 }

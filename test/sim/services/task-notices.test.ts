@@ -4,8 +4,8 @@ import { present } from '../../../src/base/assert.js';
 import { describeApp } from '../../../src/cli/app/show-app.js';
 import { explainState } from '../../../src/cli/app/why-app.js';
 import { explainJob } from '../../../src/cli/job/why-job.js';
-import { instanceReportsOf, reportOf } from '../../../src/services/http/own-apps.js';
-import { hearOf, newRun, placeRun } from '../../../src/services/jobs/run.js';
+import { instanceReportsOf, appReportOf } from '../../../src/services/http/own-apps.js';
+import { applyRunStatus, newRun, placeRun } from '../../../src/services/jobs/run.js';
 import { failureCauseLabel } from '../../../src/wire/failure-cause.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { noticeLabels, type TaskNotices } from '../../../src/wire/task-notices.js';
@@ -29,7 +29,7 @@ function start() {
     const { view } = world.core;
     const app = present(view.apps.get('/web'), 'it is deployed');
     const instances = instanceReportsOf(view, app, world.unixMs);
-    return { ...reportOf(view, app, [], world.unixMs), instances, endedTasks: view.endedTasksOf('/web') };
+    return { ...appReportOf(view, app, [], world.unixMs), instances, endedTasks: view.endedTasksOf('/web') };
   };
   const update = (state: mesos.TaskState, more: Partial<mesos.TaskStatus> = {}) => {
     world.cluster.update(present(report().instances[0], 'it has one').taskId, state, more);
@@ -116,7 +116,7 @@ it.each([...CAUSES, ['--kill-after', {}]])('why job says "%s"', (remedy, status)
   const place = { agentId: 'S1', host: 'a1', values: {}, ports: [], launchedAt: 0 };
   const placed = placeRun(newRun({ id: 'report.1', spec, dueAt: 0, startBy: 10 }), place);
   const ending = remedy === '--kill-after' ? 'timed-out' : undefined;
-  const run = hearOf({ ...placed, ending }, { task_id: { value: placed.taskId }, state: 'TASK_FAILED', ...status }, 5);
+  const run = applyRunStatus({ ...placed, ending }, { task_id: { value: placed.taskId }, state: 'TASK_FAILED', ...status }, 5);
   expect(explainJob({ spec, version: VERSION, runs: [run] }, 9).first_step).toContain(remedy);
 });
 
@@ -125,6 +125,6 @@ it('why job suggests no log for a run that waits or whose launch failed', () => 
   const waiting = newRun({ id: 'report.1', spec, dueAt: 0, startBy: 10 });
   const placed = placeRun(waiting, { agentId: 'S1', host: 'a1', values: {}, ports: [], launchedAt: 0 });
   const status = { state: 'TASK_FAILED', reason: 'REASON_CONTAINER_LAUNCH_FAILED' } as const;
-  for (const run of [waiting, hearOf(placed, { task_id: { value: placed.taskId }, ...status }, 5)])
+  for (const run of [waiting, applyRunStatus(placed, { task_id: { value: placed.taskId }, ...status }, 5)])
     expect(explainJob({ spec, version: VERSION, runs: [run] }, 9).commands?.join()).not.toContain('logs');
 });

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import type { PassInput } from '../../../src/services/placement/placement.js';
+import type { PlacementInput } from '../../../src/services/placement/placement.js';
 import { simpleMatch } from './simple-match.js';
 import { appSpec } from './specs.js';
 import { World } from './world.js';
 
 it('placement is told whether the top group of an app has one role for all below', () => {
   const enforcing = new Map<string, boolean | undefined>();
-  const match = (input: PassInput) => {
+  const match = (input: PlacementInput) => {
     for (const { enforcesRole, id } of input.demands) enforcing.set(id, enforcesRole);
     return simpleMatch(input);
   };
@@ -24,7 +24,7 @@ it('placement is told whether the top group of an app has one role for all below
 
 it('placement is told the region of the master that leads now', () => {
   const regions: (string | undefined)[] = [];
-  const match = (input: PassInput) => {
+  const match = (input: PlacementInput) => {
     regions.push(input.region);
     return simpleMatch(input);
   };

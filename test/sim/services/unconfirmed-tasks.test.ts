@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { present } from '../../../src/base/assert.js';
 import { taskIdOf } from '../../../src/services/core/model.js';
 import { appStatusOf } from '../../../src/services/core/problems.js';
-import { changeOfInstance } from '../../../src/services/dns/named-task.js';
+import { dnsChangeOfInstance } from '../../../src/services/dns/named-task.js';
 import { TaskIndex } from '../../../src/services/dns/task-index.js';
 import { appSpec, httpCheck } from './specs.js';
 import { World } from './world.js';
@@ -27,7 +27,7 @@ it('probes an unconfirmed task, and neither counts nor publishes it while its ch
     world.post({ kind: 'probed', results });
     world.advance(1_000);
     const { view } = world.core;
-    for (const instance of instances()) dns.change(changeOfInstance(view, instance));
+    for (const instance of instances()) dns.change(dnsChangeOfInstance(view, instance));
     const { problem, ready } = appStatusOf(view, present(view.apps.get('/w'), 'the app exists'), world.unixMs);
     return { ready: ready.length, published: [...dns.keys()].length, problem: problem?.code };
   };

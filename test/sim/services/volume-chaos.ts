@@ -5,7 +5,7 @@
 import { type Random, seededRandom } from '../../../src/base/random.js';
 import { appIdOf, parseTaskId } from '../../../src/services/core/instance-id.js';
 import { taskIdsOf } from '../../../src/services/core/model.js';
-import type { Change, ServicesEffect } from '../../../src/services/core/protocol.js';
+import type { ServicesChange, ServicesEffect } from '../../../src/services/core/protocol.js';
 import { isTerminal } from '../../../src/wire/task-state.js';
 import { Violation } from './chaos.js';
 import { volumeIdsIn } from './reserving-cluster.js';
@@ -35,7 +35,7 @@ export class VolumeRules {
     this.world = new ResidentWorld({ ...options, onEffect: (effect) => this.#check(effect) });
   }
 
-  ask(change: Change): void {
+  ask(change: ServicesChange): void {
     if (change.type === 'kill' && change.wipe) for (const id of change.instances) this.#doomed.add(id);
     if (change.type === 'apps')
       for (const { id, spec } of change.apps)
@@ -204,7 +204,7 @@ export class VolumeChaos {
     }
   }
 
-  #change(): Change {
+  #change(): ServicesChange {
     const { view } = this.#world.core;
     const id = this.#pick(APPS);
     const app = view.apps.get(id);

@@ -1,6 +1,6 @@
 /** Persistent volumes: a crash of the scheduler before each single effect, and bugs that the chaos test must find. @duration 50s */
 import { describe, expect, it } from 'vitest';
-import { isKept } from '../../../src/services/core/reservation-book.js';
+import { isReservationRetained } from '../../../src/services/core/reservation-book.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { bug, plant } from './planted-bugs.js';
 import { residentPodSpec, residentSpec } from './resident-world.js';
@@ -34,7 +34,7 @@ function live(specOf: typeof residentSpec, crashAt: number): boolean {
       const basedOn = world.core.view.apps.get(DB)?.version ?? null;
       rules.ask({ type: 'apps', apps: [{ id: DB, spec: given && specOf(DB, given), basedOn }], force: true });
     });
-  const homes = () => world.core.view.reservationsOf(DB).filter(isKept);
+  const homes = () => world.core.view.reservationsOf(DB).filter(isReservationRetained);
   const ids = () => homes().map(({ instanceId }) => instanceId);
 
   for (const id of ['a1', 'a2']) world.addAgent(id);

@@ -3,17 +3,17 @@
  * then what waited for it, in order. The process may crash between any two effects; the next one begins with what is stored.
  */
 import { seededRandom } from '../../../src/base/random.js';
-import type { JobsPart } from '../../../src/services/core/jobs-part.js';
+import type { JobSchedulerHooks } from '../../../src/services/core/jobs-part.js';
 import type { Instance } from '../../../src/services/core/model.js';
 import type {
-  Answer,
-  Change,
+  AppChangeResult,
+  ServicesChange,
   ServicesEffect,
   ServicesEvent,
   StoredRecord,
 } from '../../../src/services/core/protocol.js';
 import { ServicesCore, type ServicesCoreOptions } from '../../../src/services/core/services-core.js';
-import type { JobAnswer, JobChange } from '../../../src/services/jobs/protocol.js';
+import type { JobChangeResult, JobChange } from '../../../src/services/jobs/protocol.js';
 import { FakeCluster } from './cluster.js';
 import { simpleMatch } from './simple-match.js';
 
@@ -25,7 +25,7 @@ export interface WorldOptions {
   readonly seed?: number;
   readonly cluster?: FakeCluster;
   /** Of each process; undefined: it has no jobs. */
-  readonly jobs?: () => JobsPart;
+  readonly jobs?: () => JobSchedulerHooks;
   readonly core?: Partial<ServicesCoreOptions>;
   /** Of another one than that of today. */
   readonly Core?: typeof ServicesCore;
@@ -48,8 +48,8 @@ class Crash extends Error {}
 export class World {
   readonly cluster: FakeCluster;
   readonly stored = new Map<string, StoredRecord>();
-  readonly answers = new Map<number, Answer>();
-  readonly jobAnswers = new Map<number, JobAnswer>();
+  readonly answers = new Map<number, AppChangeResult>();
+  readonly jobAnswers = new Map<number, JobChangeResult>();
   core: ServicesCore;
   elapsedMs = 0;
   /** How far the clock on the wall is ahead. */
@@ -84,7 +84,7 @@ export class World {
     this.#events.push(...events);
   }
 
-  ask(change: Change, by: { readonly principal?: string } = {}): number {
+  ask(change: ServicesChange, by: { readonly principal?: string } = {}): number {
     const id = ++this.#requests;
     this.post({ kind: 'request', id, change, by });
     return id;

@@ -12,17 +12,17 @@ import {
   type AgentAuthenticatorOptions,
 } from '../../../src/daemon/agent/access/agent-authenticator.js';
 import { openAgentAccess } from '../../../src/daemon/agent/access/open-access.js';
-import type { AskedRealm } from '../../../src/daemon/http/callers/request-authenticator.js';
-import { type Proven, Unproven } from '../../../src/http/authenticator.js';
+import type { AuthenticatedRealm } from '../../../src/daemon/http/callers/request-authenticator.js';
+import { type AuthenticationOutcome, AuthenticationFailure } from '../../../src/http/authenticator.js';
 import type { Caller } from '../../../src/security/caller.js';
 import { silentLogger } from '../http/fixture.js';
 
 const CLAIMS = { frameworkId: 'f', executorId: 'e', containerId: 'c' };
-const ANN: Proven = { proof: 'ticket', principal: 'ann' };
-const UNKNOWN = new Unproven(reject('unauthenticated', '401 Unauthorized.'), {});
+const ANN: AuthenticationOutcome = { proof: 'ticket', principal: 'ann' };
+const UNKNOWN = new AuthenticationFailure(reject('unauthenticated', '401 Unauthorized.'), {});
 
 interface Asked {
-  readonly realm?: AskedRealm;
+  readonly realm?: AuthenticatedRealm;
   readonly encrypted?: boolean;
   readonly authorization?: string;
 }
@@ -31,7 +31,7 @@ interface Asked {
 function ask(
   { authorization, encrypted = false, realm = 'executor' }: Asked,
   more: Partial<AgentAuthenticatorOptions> = {},
-  shown: Proven = UNKNOWN,
+  shown: AuthenticationOutcome = UNKNOWN,
 ) {
   const authenticator = new AgentAuthenticator({
     requests: { authenticate: () => shown },
@@ -67,7 +67,7 @@ describe('a plain connection to a secured agent', () => {
   });
 
   it('counts by the token alone, where the container cannot be found or does not suffice', async () => {
-    const byToken: Proven = { proof: 'executor', claims: CLAIMS };
+    const byToken: AuthenticationOutcome = { proof: 'executor', claims: CLAIMS };
     expect(await ask({ authorization: 'Bearer x' }, nobody, byToken)).toBe(byToken);
     expect(await ask({}, { demandsTokens: true })).toBe(UNKNOWN);
     expect(await ask({ authorization: 'Bearer x' }, { demandsTokens: true }, byToken)).toBe(byToken);
@@ -78,7 +78,7 @@ describe('a plain connection to a secured agent', () => {
   });
 
   it('of an executor counts by its container where nobody is asked for more than TLS', async () => {
-    const anybody: Proven = { proof: 'none' };
+    const anybody: AuthenticationOutcome = { proof: 'none' };
     expect(await ask({ authorization: 'Bearer x' }, {}, anybody)).toEqual({ proof: 'executor', claims: CLAIMS });
     expect(await ask({ authorization: 'Bearer x' }, nobody, anybody)).toMatchObject(HTTPS);
   });

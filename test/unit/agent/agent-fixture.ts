@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { systemClock } from '../../../src/base/system/clock.js';
 import type { AgentHandle } from '../../../src/daemon/agent/agent-handle.js';
-import { type AgentParts, startAgent } from '../../../src/daemon/agent/main.js';
+import { type AgentOverrides, startAgent } from '../../../src/daemon/agent/main.js';
 import type { AgentConfig } from '../../../src/daemon/config/agent-config.js';
 import { LinkAcceptor } from '../../../src/daemon/link/link-acceptor.js';
 import { LINK_UPGRADE_PROTOCOL } from '../../../src/daemon/link/link-protocol.js';
-import { OPEN } from '../../../src/http/access.js';
+import { PUBLIC_ACCESS } from '../../../src/http/access.js';
 import { createHostGuard } from '../../../src/http/host-guard.js';
 import { Router } from '../../../src/http/router.js';
 import { HttpServer } from '../../../src/http/server.js';
@@ -36,7 +36,7 @@ export class FakeMaster {
       hostGuard: createHostGuard([]),
       logger: silentLogger,
       upgrades: new Map([
-        [LINK_UPGRADE_PROTOCOL, { access: OPEN, take: (...asked) => this.#acceptor.upgrade(...asked) }],
+        [LINK_UPGRADE_PROTOCOL, { access: PUBLIC_ACCESS, take: (...asked) => this.#acceptor.upgrade(...asked) }],
       ]),
     });
   }
@@ -195,7 +195,7 @@ export class AgentFixture {
   }
 
   /** Starts it and waits until the master has it. */
-  async start(parts: AgentParts, more: Partial<AgentConfig> = {}, signal?: AbortSignal): Promise<AgentHandle> {
+  async start(parts: AgentOverrides, more: Partial<AgentConfig> = {}, signal?: AbortSignal): Promise<AgentHandle> {
     this.agent = await startAgent(this.config(more), silentLogger, signal, parts);
     await this.agent.registered;
     return this.agent;

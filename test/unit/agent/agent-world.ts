@@ -11,7 +11,7 @@ import type {
   AgentEvent,
   AgentMessage,
   CheckRequest,
-  ContainerFate,
+  RecoveredContainerState,
 } from '../../../src/daemon/agent/core/protocol.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { isTerminal } from '../../../src/wire/task-state.js';
@@ -110,7 +110,7 @@ export class AgentWorld {
       startedAt: this.#now(),
     });
     const checkpoint = this.#store.read();
-    const fates = new Map<string, ContainerFate>();
+    const fates = new Map<string, RecoveredContainerState>();
     const known = new Set(checkpoint.containers.map((container) => container.container_id.value));
     for (const container of [...this.containers.values()]) {
       const isUnreleased = container.state === 'making' || container.state === 'held';

@@ -1,6 +1,6 @@
 /** The rules of checks and health checks (docs/protocol.md#checks-of-tasks), each as what a check finds and what its scheduler hears. */
 import { describe, expect, test } from 'vitest';
-import type { CheckFinding } from '../../../src/daemon/agent/core/protocol.js';
+import type { TaskCheckResult } from '../../../src/daemon/agent/core/protocol.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { CoreHarness, frameworkInfo, statesOf } from './core-harness.js';
 
@@ -8,10 +8,10 @@ const HTTP: mesos.HealthCheck = { type: 'HTTP', http: { port: 31_000 } };
 const EAGER: mesos.HealthCheck = { ...HTTP, delay_seconds: 0, grace_period_seconds: 0 };
 const COMMAND: mesos.CheckInfo = { type: 'COMMAND', command: { command: { value: 'ready' } }, delay_seconds: 0 };
 
-const answered = (statusCode: number): CheckFinding => ({ kind: 'answered', statusCode });
-const exited = (exitCode: number): CheckFinding => ({ kind: 'exited', exitCode });
-const FAILED: CheckFinding = { kind: 'failed', message: 'Command timed out after 20secs' };
-const UNAVAILABLE: CheckFinding = { kind: 'unavailable', message: 'no' };
+const answered = (statusCode: number): TaskCheckResult => ({ kind: 'answered', statusCode });
+const exited = (exitCode: number): TaskCheckResult => ({ kind: 'exited', exitCode });
+const FAILED: TaskCheckResult = { kind: 'failed', message: 'Command timed out after 20secs' };
+const UNAVAILABLE: TaskCheckResult = { kind: 'unavailable', message: 'no' };
 
 class Life {
   agent = new CoreHarness();
@@ -26,7 +26,7 @@ class Life {
   }
 
   /** Waits until the check is due, gives it that finding, and returns what is told then. */
-  find(finding: CheckFinding, check: 'check' | 'health' = 'health'): mesos.TaskStatus[] {
+  find(finding: TaskCheckResult, check: 'check' | 'health' = 'health'): mesos.TaskStatus[] {
     for (let waitedMs = 0; !this.isAsked(check); waitedMs += 100) {
       if (waitedMs > 60_000) throw new Error('no check is due');
       this.agent.advance(100);
@@ -40,7 +40,7 @@ class Life {
     return this.#asked.delete(check);
   }
 
-  answer(finding: CheckFinding, check: 'check' | 'health' = 'health'): void {
+  answer(finding: TaskCheckResult, check: 'check' | 'health' = 'health'): void {
     this.agent.post({ kind: 'check-ended', containerId: this.containerId, taskId: 't1', check, finding });
   }
 }

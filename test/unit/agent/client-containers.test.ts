@@ -6,8 +6,8 @@ import {
   ClientContainers,
   type ClientContainersOptions,
 } from '../../../src/daemon/agent/containers/client-containers.js';
-import { Ends } from '../../../src/daemon/agent/containers/ends.js';
-import { Waits } from '../../../src/daemon/agent/http/containers/waits.js';
+import { ContainerExitTracker } from '../../../src/daemon/agent/containers/ends.js';
+import { ContainerWaiters } from '../../../src/daemon/agent/http/containers/waits.js';
 import type { ContainerSpec } from '../../../src/runtime/containerizer.js';
 import { deferred } from '../../../src/runtime/deferred.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
@@ -190,14 +190,14 @@ describe('in the container of a task', () => {
 
 it('a container without a process has ended when its last task has', async () => {
   const container: { id: string; phase: 'running' | 'over' } = { id: 'group', phase: 'running' };
-  const ends = new Ends();
-  const waits = [ends.ofGroup(container), ends.ofGroup(container)];
+  const ends = new ContainerExitTracker();
+  const waits = [ends.waitForGroupExit(container), ends.waitForGroupExit(container)];
   container.phase = 'over';
   expect(await Promise.all(waits)).toEqual([{ exit_status: 0 }, { exit_status: 0 }]);
 });
 
 it('a client that leaves waits no more', async () => {
-  const waits = new Waits();
+  const waits = new ContainerWaiters();
   const left: (() => void)[] = [];
   const exchange = { isClosed: false, onAbandoned: (callback: () => void) => void left.push(callback) };
   const end = deferred<undefined>();

@@ -3,12 +3,12 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, syml
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { ClientSandboxes, type SandboxPlace } from '../../../src/daemon/agent/containers/client-sandboxes.js';
+import { ClientSandboxes, type ClientSandboxLocation } from '../../../src/daemon/agent/containers/client-sandboxes.js';
 import { SandboxFiles } from '../../../src/runtime/sandbox/files.js';
 
 let scratch: string;
 let workDir: string;
-let outer: SandboxPlace;
+let outer: ClientSandboxLocation;
 let sandboxes: ClientSandboxes;
 const fill = async (path: string) => writeFileSync(join(path, 'file'), 'x');
 

@@ -25,7 +25,7 @@ beforeEach(() => {
   checks = new CommandChecks({
     containerizer,
     directory,
-    surroundings: () => ({ environment: { PATH: '/bin', DEEP: '0' }, user: 'web' }),
+    processContext: () => ({ environment: { PATH: '/bin', DEEP: '0' }, user: 'web' }),
   });
 });
 afterEach(() => rmSync(join(directory, '..'), { recursive: true }));

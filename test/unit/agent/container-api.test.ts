@@ -3,7 +3,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { AgentHandle } from '../../../src/daemon/agent/agent-handle.js';
-import type { AgentParts } from '../../../src/daemon/agent/main.js';
+import type { AgentOverrides } from '../../../src/daemon/agent/main.js';
 import * as agent from '../../../src/wire/gen/agent.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { decodeMessage, encodeMessage } from '../../../src/wire/message-body.js';
@@ -14,7 +14,7 @@ import { FakeContainerizer, FakeMachine } from './fake-containerizer.js';
 
 let fixture: AgentFixture;
 let machine: FakeMachine;
-let parts: AgentParts;
+let parts: AgentOverrides;
 let running: AgentHandle;
 
 beforeEach(async () => {
@@ -321,7 +321,7 @@ it('the container of a group can be waited for, and those in it until they are r
 
 it('the end of a task in a group is known that came while the agent recovered', async () => {
   const { first, member } = await beginGroup();
-  const createContainerizer: AgentParts['createContainerizer'] = async ({ events }) => {
+  const createContainerizer: AgentOverrides['createContainerizer'] = async ({ events }) => {
     const containerizer = new FakeContainerizer(machine, events);
     const recover = containerizer.recover.bind(containerizer);
     containerizer.recover = async (known) => {

@@ -1,7 +1,7 @@
 // Who may have containers launched that are as good as root, whatever their user.
 import { expect, it } from 'vitest';
 import { present } from '../../../src/base/assert.js';
-import { refuseAttaching, refuseLaunch } from '../../../src/daemon/agent/access/container-rules.js';
+import { authorizeAttach, authorizeContainerLaunch } from '../../../src/daemon/agent/access/container-rules.js';
 import { containerIdOf } from '../../../src/daemon/agent/core/model/container-run.js';
 import type { Caller } from '../../../src/security/caller.js';
 import { createApprover } from '../../../src/security/rules/create-approver.js';
@@ -28,7 +28,7 @@ function launch(user: string, callerOf: (containerId: string) => Caller, contain
   const container_id = { value: 'inner', parent: { value: id } };
   const request = { container_id, command: { value: 'true', user }, container };
   const kinds = ['container', 'container_session'] as const;
-  return kinds.map((kind) => refuseLaunch(asked as never, agent.core.view, kind, request)?.message ?? 'taken');
+  return kinds.map((kind) => authorizeContainerLaunch(asked as never, agent.core.view, kind, request)?.message ?? 'taken');
 }
 
 const operator =
@@ -72,7 +72,7 @@ it('refuses standalone and nested containers as root if the master has --no-root
   const asked = { caller: operator()(), approves: () => true };
   for (const container_id of [{ value: 'alone' }, { value: 'inner', parent }]) {
     const launchAs = (user: string) =>
-      refuseLaunch(asked, agent.core.view, 'container', { container_id, command: { value: 'id', user } })?.message;
+      authorizeContainerLaunch(asked, agent.core.view, 'container', { container_id, command: { value: 'id', user } })?.message;
     expect(launchAs('root')).toContain('--no-root-submissions');
     expect(launchAs('www')).toBeUndefined();
   }
@@ -95,8 +95,8 @@ it("authorizes a session in a task of a group by that task's user, not by the ex
     const asked = { caller, approves: approver.approves.bind(approver, caller) };
     const container_id = { value, parent: containerOf(taskId) };
     return [
-      refuseLaunch(asked, view, 'container_session', { container_id, command: { value: 'id' } }),
-      refuseAttaching(asked, view, 'input', container_id),
+      authorizeContainerLaunch(asked, view, 'container_session', { container_id, command: { value: 'id' } }),
+      authorizeAttach(asked, view, 'input', container_id),
     ].map((rejection) => rejection?.message ?? 'taken');
   };
   expect(exec('www', 'www')).toEqual(TAKEN);
@@ -122,6 +122,6 @@ it.each([
     const caller = operator(...runAs)();
     const asked = { caller, approves: approver.approves.bind(approver, caller) };
     const request = { container_id: { value: 'shell', parent }, command: { value: 'id', user }, userScope };
-    expect(refuseLaunch(asked, agent.core.view, 'container_session', request) === undefined).toBe(isAllowed);
+    expect(authorizeContainerLaunch(asked, agent.core.view, 'container_session', request) === undefined).toBe(isAllowed);
   },
 );

@@ -10,7 +10,7 @@ import type {
   AgentEvent,
   AgentMessage,
   CheckpointChange,
-  ContainerFate,
+  RecoveredContainerState,
   LaunchRequest,
 } from '../../../src/daemon/agent/core/protocol.js';
 import type { ContainerCheckpoint, ContainerTermination } from '../../../src/runtime/containerizer.js';
@@ -72,7 +72,7 @@ export function containerCheckpoint(containerId: string): ContainerCheckpoint {
 
 export interface HarnessOptions {
   readonly store?: MemoryCheckpointStore;
-  readonly fates?: ReadonlyMap<string, ContainerFate>;
+  readonly fates?: ReadonlyMap<string, RecoveredContainerState>;
   readonly bootId?: string;
   readonly monotonicMs?: number;
   readonly unixMs?: number;

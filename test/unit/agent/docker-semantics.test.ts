@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { imageReportOf } from '../../../src/daemon/agent/images/image-report.js';
 import { containerSpec } from '../../../src/daemon/agent/shell/container-spec.js';
 import { readDeclarations, readImageConfig } from '../../../src/runtime/provision/image-config.js';
-import { findAgentRefusal } from '../../../src/runtime/task-refusal.js';
+import { findTaskRejection } from '../../../src/runtime/task-refusal.js';
 import { dockerSemanticsLabels } from '../../../src/wire/docker-semantics.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { noticesIn } from '../../../src/wire/task-notices.js';
@@ -92,19 +92,19 @@ describe('Docker parameters', () => {
     ['shm-size', 'much', 'is not a size'],
     ['ulimit', 'files=1', 'unknown resource limit'],
   ])('%s=%s is refused before the pull', (key, value, reason) => {
-    expect(findAgentRefusal(ORDER, taskOf({ [key]: value }))).toContain(reason);
+    expect(findTaskRejection(ORDER, taskOf({ [key]: value }))).toContain(reason);
   });
 
   it('need no engine if they are harmless', () => {
     expect(
-      findAgentRefusal(ORDER, taskOf({ label: 'team=shop', 'shm-size': '128m', 'log-opt': 'max-size=1m' })),
+      findTaskRejection(ORDER, taskOf({ label: 'team=shop', 'shm-size': '128m', 'log-opt': 'max-size=1m' })),
     ).toBeUndefined();
   });
 
   it.each(['BRIDGE', 'HOST'] as const)('are accepted in the form of mesos-compose with the network %s', (network) => {
     const docker = { image: 'web', network, parameters: [{ key: 'cpu-shares', value: '0' }] };
     const task = taskInfo('t', { container: { type: 'DOCKER', docker, network_infos: [{ name: 'default' }] } });
-    expect(findAgentRefusal(ORDER, task)).toBeUndefined();
+    expect(findTaskRejection(ORDER, task)).toBeUndefined();
   });
 });
 

@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { expect, it } from 'vitest';
-import { DriverDoor } from '../../../src/daemon/agent/drivers/door.js';
+import { DriverListener } from '../../../src/daemon/agent/drivers/door.js';
 import { machineIpOf } from '../../../src/daemon/agent/drivers/machine-ip.js';
 import { externalIp } from '../../../src/net/ip.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
@@ -26,7 +26,7 @@ function isTaken({ core }: CoreHarness, remoteAddress: string, takesPlainFromAll
   const taken: Socket[] = [];
   const office = { claims: () => true, take: (socket: Socket) => void taken.push(socket) };
   const socket = Object.assign(new PassThrough(), { remoteAddress });
-  new DriverDoor({ office, logger: silentLogger, takesPlainFromAll, findView: () => core.view }).take(
+  new DriverListener({ office, logger: silentLogger, takesPlainFromAll, findView: () => core.view }).take(
     socket as unknown as Socket,
   );
   expect(socket.writableEnded).toBe(taken.length === 0);

@@ -3,7 +3,7 @@
  * `settle` lets everything come to an end, `checkAtRest` says what must hold then.
  */
 import { expect } from 'vitest';
-import type { AgentEffect, ContainerFate, DriverLetter } from '../../../src/daemon/agent/core/protocol.js';
+import type { AgentEffect, RecoveredContainerState, OutgoingDriverEvent } from '../../../src/daemon/agent/core/protocol.js';
 import type * as executor from '../../../src/wire/gen/executor.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { isTerminal } from '../../../src/wire/task-state.js';
@@ -175,7 +175,7 @@ export class ExecutorWorld {
 
   /** A new agent process; what had not begun never will. From 8 on programs end meanwhile, each in another way; 15: the machine is booted. */
   restart(pick = 0): void {
-    const fates = new Map<string, ContainerFate>();
+    const fates = new Map<string, RecoveredContainerState>();
     if (pick === 15) this.#boots++;
     for (const [id, program] of this.#programs) {
       program.stream = undefined;
@@ -429,7 +429,7 @@ function createDriver(containerId: string): Driver {
   return { containerId, hasRegistered: false, isDeaf: false, ...memory };
 }
 
-function hearAsDriver(program: Program, driver: Driver, event: DriverLetter['event']): void {
+function hearAsDriver(program: Program, driver: Driver, event: OutgoingDriverEvent['event']): void {
   if (event.type === 'REREGISTERED') return;
   if (event.type === 'RECONNECT') {
     const updates = program.executorId === HOARDER ? driver.made.toReversed() : [...program.updates.values()];
@@ -457,8 +457,8 @@ function hear(program: Program, { acknowledged, launch, launch_group, type }: ex
 }
 
 /** undefined: it left no trace. */
-function fateOf(containerId: string, { state }: Program, pick: number): ContainerFate | undefined {
-  const ended = (termination: { readonly waitStatus?: number; readonly finishedAtMs?: number }): ContainerFate => ({
+function fateOf(containerId: string, { state }: Program, pick: number): RecoveredContainerState | undefined {
+  const ended = (termination: { readonly waitStatus?: number; readonly finishedAtMs?: number }): RecoveredContainerState => ({
     state: 'ended',
     termination: { containerId, ...termination },
   });

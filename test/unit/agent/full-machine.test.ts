@@ -1,6 +1,6 @@
 /** An agent whose machine has run out of something: it says so, takes nothing new, and keeps what it has. */
 import { describe, expect, test } from 'vitest';
-import { lackOfRoom } from '../../../src/daemon/agent/shell/machine-watch.js';
+import { describeDiskExhaustion } from '../../../src/daemon/agent/shell/machine-watch.js';
 import { CoreHarness, FRAMEWORK_ID, frameworkInfo, runTasks, taskInfo } from './core-harness.js';
 
 const FULL = 'the disk of /w is full';
@@ -92,7 +92,7 @@ describe('an agent on a full machine', () => {
 describe('what lacks on a disk', () => {
   const MB = 1024 * 1024;
   const lack = (freeBytes: number, freeInodes: number | undefined, before?: string) =>
-    lackOfRoom(
+    describeDiskExhaustion(
       '/w',
       {
         usedPart: 0,
@@ -117,6 +117,6 @@ describe('what lacks on a disk', () => {
 
   test('is measured by its size where it is small', () => {
     const small = { usedPart: 0, bytes: { free: 2 * MB, total: 32 * MB }, inodes: { free: 200, total: 4_000 } };
-    expect(lackOfRoom('/w', small, undefined)).toBeUndefined();
+    expect(describeDiskExhaustion('/w', small, undefined)).toBeUndefined();
   });
 });

@@ -1,7 +1,7 @@
 // What an agent answers to calls that it cannot take, and which containers it is asked for; without containers.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { AGENT_PROCESS_NAME, addAgentRoutes } from '../../../src/daemon/agent/http/routes.js';
-import type { AgentSite } from '../../../src/daemon/agent/http/site.js';
+import type { AgentHandlerContext } from '../../../src/daemon/agent/http/site.js';
 import { createHostGuard } from '../../../src/http/host-guard.js';
 import { Router } from '../../../src/http/router.js';
 import { HttpServer } from '../../../src/http/server.js';
@@ -31,7 +31,7 @@ const site = {
   usage: () => Promise.resolve(undefined),
   status: () => Promise.resolve(undefined),
   findUsage: (id: string) => (id === 'f-t1' ? [{ at: 8, cpus: undefined, memBytes: 64 }] : []),
-} as unknown as AgentSite;
+} as unknown as AgentHandlerContext;
 
 const router = new Router([AGENT_PROCESS_NAME]);
 addAgentRoutes(router, site);

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { readDockerConfig } from '../../../src/daemon/agent/images/agent-images.js';
 import { programOfImage } from '../../../src/daemon/agent/images/image-program.js';
-import type { AgentParts } from '../../../src/daemon/agent/main.js';
+import type { AgentOverrides } from '../../../src/daemon/agent/main.js';
 import { deferred } from '../../../src/runtime/deferred.js';
 import { dockerSemanticsLabels } from '../../../src/wire/docker-semantics.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
@@ -46,7 +46,7 @@ describe('a task with an image', () => {
   let fixture: AgentFixture;
   let machine: FakeMachine;
   let images: FakeImages;
-  let parts: AgentParts;
+  let parts: AgentOverrides;
 
   beforeEach(async () => {
     fixture = new AgentFixture();
@@ -131,7 +131,7 @@ describe('a task with an image', () => {
   });
 
   it('is told before the pull that the agent cannot use it', async () => {
-    const createContainerizer: AgentParts['createContainerizer'] = async ({ events }) =>
+    const createContainerizer: AgentOverrides['createContainerizer'] = async ({ events }) =>
       new FakeContainerizer(machine, events);
     await fixture.start({ ...parts, createContainerizer });
     fixture.master.run('t1', 'true', { container: CONTAINER });

@@ -1,6 +1,6 @@
 /** The containers that Marathon, Chronos, Aurora, Spark and Singularity ask for (test/e2e/frameworks), before the code that refuses tasks. */
 import { describe, expect, it } from 'vitest';
-import { findTaskRefusal, judgeTask } from '../../../src/cli/migrate/judge-task.js';
+import { findTaskRefusal, checkTaskSupport } from '../../../src/cli/migrate/judge-task.js';
 import { validateContainerInfo } from '../../../src/wire/validation/container.js';
 import * as aurora from '../../e2e/frameworks/aurora.js';
 import * as chronos from '../../e2e/frameworks/chronos.js';
@@ -11,7 +11,7 @@ import * as spark from '../../e2e/frameworks/spark.js';
 describe.each(Object.entries({ aurora, chronos, marathon, singularity, spark }))('%s', (_, { CONTAINERS }) => {
   it.each(Object.entries(CONTAINERS))('%s: is taken by agents with the usual isolators', (__, container) => {
     expect(validateContainerInfo(container)).toBeUndefined();
-    expect(judgeTask({ container })).toEqual({ isolators: [], needsEngine: container.type === 'DOCKER' });
+    expect(checkTaskSupport({ container })).toEqual({ isolators: [], needsEngine: container.type === 'DOCKER' });
   });
 });
 

@@ -1,15 +1,15 @@
 // What `GET /state` says of executors that begin anew under the same id.
 import { expect, it } from 'vitest';
 import { describeState } from '../../../src/daemon/agent/http/legacy-state.js';
-import type { AgentSite } from '../../../src/daemon/agent/http/site.js';
+import type { AgentHandlerContext } from '../../../src/daemon/agent/http/site.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { CoreHarness, FRAMEWORK_ID } from './core-harness.js';
 
 const site = {
   config: { flags: {} },
   productVersion: '1.0.0',
-  sandboxPath: ({ container }: Parameters<AgentSite['sandboxPath']>[0]) => `/runs/${container.id}`,
-} as unknown as AgentSite;
+  sandboxPath: ({ container }: Parameters<AgentHandlerContext['sandboxPath']>[0]) => `/runs/${container.id}`,
+} as unknown as AgentHandlerContext;
 
 it('shows each task of a group where its files are', () => {
   const agent = new CoreHarness();

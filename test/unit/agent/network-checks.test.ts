@@ -3,8 +3,8 @@ import { createServer, type RequestListener, type Server } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import { type AddressInfo, Socket } from 'node:net';
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import type { CheckEnded, CheckFinding } from '../../../src/daemon/agent/core/protocol.js';
-import { Checks } from '../../../src/daemon/agent/shell/checks/checks.js';
+import type { CheckEnded, TaskCheckResult } from '../../../src/daemon/agent/core/protocol.js';
+import { CheckRunner } from '../../../src/daemon/agent/shell/checks/checks.js';
 import { type HttpTarget, probeHttp } from '../../../src/daemon/agent/shell/checks/http-probe.js';
 import type { TaskNetwork } from '../../../src/daemon/agent/shell/checks/task-network.js';
 import { probeTcp } from '../../../src/daemon/agent/shell/checks/tcp-probe.js';
@@ -33,7 +33,7 @@ async function listen(server: Server, host = '127.0.0.1'): Promise<number> {
 
 const serve = (answer: RequestListener) => listen(createServer(answer));
 
-function get(port: number, more: Partial<HttpTarget> = {}, timeoutMs = 5_000): Promise<CheckFinding> {
+function get(port: number, more: Partial<HttpTarget> = {}, timeoutMs = 5_000): Promise<TaskCheckResult> {
   const target: HttpTarget = { containerId: 'c', host: '127.0.0.1', port, path: '', scheme: 'http', ...more };
   return probeHttp(sharedNetwork, target, timeoutMs);
 }
@@ -142,12 +142,12 @@ describe('an HTTP check', () => {
 });
 
 test.each([0, 65_536, 4_294_967_295])('a port that is none, %d, fails the check', async (port) => {
-  const findings: CheckFinding[] = [];
+  const findings: TaskCheckResult[] = [];
   const commands = { run: () => Promise.reject(new Error('there are none')) };
   const connect = () => {
     throw new Error('nobody is asked');
   };
-  const checks = new Checks({ network: { connect }, commands, post: ({ finding }) => findings.push(finding) });
+  const checks = new CheckRunner({ network: { connect }, commands, post: ({ finding }) => findings.push(finding) });
   const request = {
     containerId: 'c',
     agentId: 'S0',
@@ -168,7 +168,7 @@ test.each([0, 65_536, 4_294_967_295])('a port that is none, %d, fails the check'
 test('an agent that stops waits for no check, and does not hold it against the task', async () => {
   const events: CheckEnded[] = [];
   const commands = { run: () => Promise.reject(new Error('there are none')) };
-  const checks = new Checks({ network: sharedNetwork, commands, post: (event) => events.push(event) });
+  const checks = new CheckRunner({ network: sharedNetwork, commands, post: (event) => events.push(event) });
   let open = 0;
   const port = await serve(({ socket }) => {
     open += 1;
@@ -194,7 +194,7 @@ test('what takes long keeps the rest from its turn no longer', async () => {
       dialled += 1;
     });
     const commands = { run: () => Promise.reject(new Error('there are none')) };
-    const checks = new Checks({ network, commands, post: () => undefined });
+    const checks = new CheckRunner({ network, commands, post: () => undefined });
     const task = taskInfo('t', { health_check: { type: 'TCP', tcp: { port: 1 } } });
     const request = { containerId: 'c', agentId: 'S', framework: frameworkInfo(), task, timeoutMs: 3_600_000 };
     for (let i = 0; i < 1_025; i++) checks.begin({ ...request, kind: 'health' });

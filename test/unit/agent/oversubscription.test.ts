@@ -16,7 +16,7 @@ import {
   parseOwnCgroup,
 } from '../../../src/daemon/agent/oversubscription/gauges.js';
 import { Oversubscription } from '../../../src/daemon/agent/oversubscription/oversubscription.js';
-import { LOOKS } from '../../../src/daemon/agent/oversubscription/unused.js';
+import { IDLE_WINDOW_SAMPLES } from '../../../src/daemon/agent/oversubscription/unused.js';
 import { Resources } from '../../../src/offers/resources/resources.js';
 import { CoreHarness } from './core-harness.js';
 
@@ -97,7 +97,7 @@ describe('the estimator', () => {
     paper.run('t1', [6, 6000], { cpus: 1, memMb: 1000 });
     paper.freeMemMb = 7000;
     const look = pressureEstimator(paper, undefined);
-    expect(await times(LOOKS, () => look(paper.view))).toEqual(Resources.empty);
+    expect(await times(IDLE_WINDOW_SAMPLES, () => look(paper.view))).toEqual(Resources.empty);
     const lent = await look(paper.view);
     // 6 - 1 - 0.8 cpus, 6000 - 1000 - 800 MB, in steps.
     expect([lent.revocable().scalar('cpus'), lent.revocable().scalar('mem')]).toEqual([4, 4160]);
@@ -114,7 +114,7 @@ describe('the estimator', () => {
     paper.freeMemMb = 6000;
     const look = pressureEstimator(paper, 'cpus:100;mem:2000');
     // The first look has nothing to compare with, the second not what t2 did.
-    const lent = await times(LOOKS + 2, () => look(paper.view));
+    const lent = await times(IDLE_WINDOW_SAMPLES + 2, () => look(paper.view));
     expect(lent?.toString()).toBe('cpus{REV}:4; mem{REV}:2000');
   });
 
@@ -122,11 +122,11 @@ describe('the estimator', () => {
     const paper = new Paper();
     paper.run('t1', [6, 6000]);
     const look = pressureEstimator(paper, undefined);
-    expect((await times(LOOKS + 1, () => look(paper.view)))?.isEmpty).toBe(false);
+    expect((await times(IDLE_WINDOW_SAMPLES + 1, () => look(paper.view)))?.isEmpty).toBe(false);
     Object.assign(paper, { freeMemMb: 1000, memWaited: 0.3 });
     expect((await look(paper.view)).isEmpty).toBe(true);
     Object.assign(paper, { freeMemMb: 8000, memWaited: 0 });
-    expect((await times(LOOKS - 1, () => look(paper.view)))?.isEmpty).toBe(true);
+    expect((await times(IDLE_WINDOW_SAMPLES - 1, () => look(paper.view)))?.isEmpty).toBe(true);
     expect((await look(paper.view)).isEmpty).toBe(false);
   });
 });
@@ -217,7 +217,7 @@ describe('both together', () => {
     await vi.advanceTimersByTimeAsync(2_000);
     paper.load = 0;
     expect(events.map(({ kind }) => kind)).toEqual(['lending', 'lending', 'lending', 'preempt']);
-    await vi.advanceTimersByTimeAsync(15_000 * LOOKS);
+    await vi.advanceTimersByTimeAsync(15_000 * IDLE_WINDOW_SAMPLES);
     const lent = () => events.flatMap((event) => (event.kind === 'lending' ? [event.resources.length] : []));
     expect(
       lent()

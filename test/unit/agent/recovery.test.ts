@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { ContainerFate } from '../../../src/daemon/agent/core/protocol.js';
+import type { RecoveredContainerState } from '../../../src/daemon/agent/core/protocol.js';
 import {
   CoreHarness,
   containerCheckpoint,
@@ -12,11 +12,11 @@ import {
 
 const KILLING = frameworkInfo(['PARTITION_AWARE', 'TASK_KILLING_STATE']);
 
-function fates(containerId: string, fate: ContainerFate): ReadonlyMap<string, ContainerFate> {
+function fates(containerId: string, fate: RecoveredContainerState): ReadonlyMap<string, RecoveredContainerState> {
   return new Map([[containerId, fate]]);
 }
 
-function ended(containerId: string, more: object = {}): ReadonlyMap<string, ContainerFate> {
+function ended(containerId: string, more: object = {}): ReadonlyMap<string, RecoveredContainerState> {
   return fates(containerId, { state: 'ended', termination: { containerId, ...more } });
 }
 

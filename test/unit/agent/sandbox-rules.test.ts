@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { fileJudge } from '../../../src/daemon/agent/access/file-rules.js';
+import { createFileAuthorizer } from '../../../src/daemon/agent/access/file-rules.js';
 import { recordSandboxOwner } from '../../../src/daemon/agent/access/sandbox-owner.js';
 import { visibleView } from '../../../src/daemon/agent/access/visible-view.js';
 import { createFramework } from '../../../src/daemon/agent/core/model/framework.js';
@@ -60,7 +60,7 @@ describe('files', () => {
   afterEach(() => rmSync(workDir, { recursive: true }));
 
   const read = async (path: string) => {
-    const found = await files.read(path, 0, undefined, { allows: fileJudge(fw, { view, workDir }) });
+    const found = await files.read(path, 0, undefined, { allows: createFileAuthorizer(fw, { view, workDir }) });
     return 'data' in found ? found.data.toString() : found.code;
   };
 
@@ -69,7 +69,7 @@ describe('files', () => {
     expect(await read('/frameworks/of-other/executors/e/runs/c/stdout')).toBe('forbidden');
     expect(await read('/frameworks/of-fw/executors/e/runs/c/theirs/stdout')).toBe('forbidden');
     expect(await read('/frameworks/of-forgotten/executors/e/runs/c/stdout')).toBe('forbidden');
-    expect(await files.list('/frameworks', { allows: fileJudge(fw, { view, workDir }) })).toMatchObject({
+    expect(await files.list('/frameworks', { allows: createFileAuthorizer(fw, { view, workDir }) })).toMatchObject({
       code: 'forbidden',
     });
   });
@@ -87,7 +87,7 @@ describe('files', () => {
       return ['a', 'b'].filter((role) => {
         const caller = { proof: 'ticket', principal: role, level: 'operate', roles: [role] } as const;
         const approves = (action: Action, object?: ActionObject) => approver.approves(caller, action, object);
-        return fileJudge({ approves, approvesAll: () => false }, { view: current, workDir })?.(path);
+        return createFileAuthorizer({ approves, approvesAll: () => false }, { view: current, workDir })?.(path);
       });
     };
     expect(readers([task])).toEqual(['b']);
@@ -101,7 +101,7 @@ describe('files', () => {
   });
 
   it('are not judged one by one for who may see all', () => {
-    expect(fileJudge({ approves: () => true, approvesAll: () => true }, { view, workDir })).toBeUndefined();
+    expect(createFileAuthorizer({ approves: () => true, approvesAll: () => true }, { view, workDir })).toBeUndefined();
   });
 });
 

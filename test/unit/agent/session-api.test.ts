@@ -6,12 +6,12 @@ import { MesoError } from '../../../src/base/error.js';
 import { systemClock } from '../../../src/base/system/clock.js';
 import { ClientContainers } from '../../../src/daemon/agent/containers/client-containers.js';
 import { formatContainerId } from '../../../src/daemon/agent/containers/container-id.js';
-import { Ends } from '../../../src/daemon/agent/containers/ends.js';
-import { Waits } from '../../../src/daemon/agent/http/containers/waits.js';
+import { ContainerExitTracker } from '../../../src/daemon/agent/containers/ends.js';
+import { ContainerWaiters } from '../../../src/daemon/agent/http/containers/waits.js';
 import { AGENT_PROCESS_NAME, addAgentRoutes } from '../../../src/daemon/agent/http/routes.js';
-import type { AgentSite } from '../../../src/daemon/agent/http/site.js';
+import type { AgentHandlerContext } from '../../../src/daemon/agent/http/site.js';
 import { Sessions } from '../../../src/daemon/agent/sessions/sessions.js';
-import { Guests } from '../../../src/daemon/agent/shell/guests.js';
+import { ExecProcesses } from '../../../src/daemon/agent/shell/guests.js';
 import { Auditor } from '../../../src/http/audit/auditor.js';
 import { createHostGuard } from '../../../src/http/host-guard.js';
 import { Router } from '../../../src/http/router.js';
@@ -105,7 +105,7 @@ const containerizer = {
   destroy: async (containerId: string) => void destroyed.push(containerId),
   signal: async (containerId: string, signal: number) => void signals.push([containerId, signal]),
 };
-const guests = new Guests(containerizer);
+const guests = new ExecProcesses(containerizer);
 const host = {
   id: { value: 'task' },
   containerId: 'task',
@@ -126,8 +126,8 @@ const sessions = new Sessions({
 });
 const router = new Router([AGENT_PROCESS_NAME]);
 const view = { frameworks: new Map(), completedFrameworks: new Map() };
-const others = { containers: new ClientContainers({} as never), ends: new Ends(), waits: new Waits() };
-addAgentRoutes(router, { findView: () => view, sessions, ...others } as unknown as AgentSite);
+const others = { containers: new ClientContainers({} as never), ends: new ContainerExitTracker(), waits: new ContainerWaiters() };
+addAgentRoutes(router, { findView: () => view, sessions, ...others } as unknown as AgentHandlerContext);
 const audited: string[] = [];
 const auditor = new Auditor({ member: () => 'a-S1', clock: systemClock, write: (line) => audited.push(line) });
 const server = new HttpServer({ router, hostGuard: createHostGuard([]), logger: silentLogger, auditor });

@@ -4,19 +4,19 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createLogger } from '../../../src/base/system/logger.js';
-import { rememberIsolation, settleIsolation } from '../../../src/daemon/agent/shell/settled-isolation.js';
+import { storeIsolation, resolveAgentIsolation } from '../../../src/daemon/agent/shell/settled-isolation.js';
 import { DEFAULT_ISOLATION } from '../../../src/runtime/isolators/names.js';
-import type { MachineFacts } from '../../../src/runtime/isolators/requirements.js';
+import type { IsolationProbeResults } from '../../../src/runtime/isolators/requirements.js';
 
 const names = ['user', 'mnt', 'pid', 'ipc', 'uts', 'cgroup', 'tracking'];
-const FULL: MachineFacts = {
+const FULL: IsolationProbeResults = {
   isRoot: true,
   namespaces: new Map(names.map((name) => [name, 0])),
   cgroupMount: '/sys/fs/cgroup',
   controllers: ['cpu', 'memory', 'pids'],
   trackingErrno: 0,
 };
-const HYBRID: MachineFacts = { ...FULL, controllers: [] };
+const HYBRID: IsolationProbeResults = { ...FULL, controllers: [] };
 
 describe('isolation of an agent', () => {
   let directory: string;
@@ -25,11 +25,11 @@ describe('isolation of an agent', () => {
   });
   afterEach(() => rmSync(directory, { recursive: true }));
 
-  async function start(facts: MachineFacts, { hasRunBefore = true, asked = undefined as string[] | undefined } = {}) {
+  async function start(facts: IsolationProbeResults, { hasRunBefore = true, asked = undefined as string[] | undefined } = {}) {
     const logger = createLogger({ name: 'test', level: 'silent' });
     const wish = { asked, cgroupsRoot: 'mesos', directory, hasRunBefore, logger };
-    const isolation = await settleIsolation(wish, () => Promise.resolve(facts));
-    await rememberIsolation(directory, isolation);
+    const isolation = await resolveAgentIsolation(wish, () => Promise.resolve(facts));
+    await storeIsolation(directory, isolation);
     return isolation;
   }
 

@@ -3,7 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { AgentHandle } from '../../../src/daemon/agent/agent-handle.js';
-import type { AgentParts } from '../../../src/daemon/agent/main.js';
+import type { AgentOverrides } from '../../../src/daemon/agent/main.js';
 import { startAgent } from '../../../src/daemon/agent/main.js';
 import { silentLogger, until } from '../http/fixture.js';
 import { AgentFixture } from './agent-fixture.js';
@@ -12,7 +12,7 @@ import { FakeContainerizer, FakeMachine } from './fake-containerizer.js';
 
 let fixture: AgentFixture;
 let machine: FakeMachine;
-let parts: AgentParts;
+let parts: AgentOverrides;
 
 beforeEach(async () => {
   fixture = new AgentFixture();
@@ -237,7 +237,7 @@ describe('a start is refused', () => {
   });
 
   test('when the machine cannot isolate as asked, and leaves nothing open', async () => {
-    const failing: AgentParts = {
+    const failing: AgentOverrides = {
       ...parts,
       createContainerizer: () => Promise.reject(new Error('no such isolator')),
     };
@@ -250,7 +250,7 @@ describe('the HTTP server of an agent', () => {
   test('answers 503 until the agent has recovered, and is well all the time', async () => {
     let url = '';
     const statuses: [string, number][] = [];
-    const slow: AgentParts = {
+    const slow: AgentOverrides = {
       ...parts,
       createContainerizer: async ({ events }) => {
         for (const [method, path] of [

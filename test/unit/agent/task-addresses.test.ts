@@ -1,7 +1,7 @@
 /** Where others find a task that has a network of its own: what the machine says of its container, in each of its statuses. */
 import { describe, expect, test } from 'vitest';
 import type { AgentEvent } from '../../../src/daemon/agent/core/protocol.js';
-import { findFates } from '../../../src/daemon/agent/shell/fates.js';
+import { recoverContainerStates } from '../../../src/daemon/agent/shell/fates.js';
 import { Launches } from '../../../src/daemon/agent/shell/launches.js';
 import type * as checkpoint from '../../../src/wire/gen/mesoctl-checkpoint.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
@@ -143,7 +143,7 @@ describe('a task with a network of its own', () => {
         const { containerId } = process;
         return { containerId, state: 'running', process: { containerId, pid: 5, checkpoint: process } };
       });
-    const fates = await findFates(
+    const fates = await recoverContainerStates(
       containerizer,
       {
         frameworks: [],

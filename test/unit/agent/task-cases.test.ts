@@ -1,8 +1,8 @@
 /** Unusual tasks on their way through a master core and an agent core, with the outcomes of Mesos 1.11. `migrate check` must predict each one. */
 import { describe, expect, test } from 'vitest';
 import { present } from '../../../src/base/assert.js';
-import { linesOfUses } from '../../../src/cli/migrate/framework-text.js';
-import { FrameworkUses } from '../../../src/cli/migrate/framework-uses.js';
+import { formatFeatureUses } from '../../../src/cli/migrate/framework-text.js';
+import { FrameworkFeatureCollector } from '../../../src/cli/migrate/framework-uses.js';
 import { findTaskRefusal } from '../../../src/cli/migrate/judge-task.js';
 import { containerSpec } from '../../../src/daemon/agent/shell/container-spec.js';
 import { ownVariables } from '../../../src/daemon/agent/shell/task-environment.js';
@@ -262,7 +262,7 @@ describe('migrate check of a task in /state', () => {
   const shared = { type: 'MESOS', volumes: [{ mode: 'RW', container_path: 'x', source: parent }] };
 
   function usesOf(...tasks: object[]) {
-    const uses = new FrameworkUses();
+    const uses = new FrameworkFeatureCollector();
     for (const task of tasks)
       uses.addTask({ framework_id: 'f', executor_id: '', resources: { cpus: 1, mem: 32 }, ...task });
     uses.addExecutor({ framework_id: 'f', executor_id: 'pod', type: 'DEFAULT' });
@@ -276,7 +276,7 @@ describe('migrate check of a task in /state', () => {
 
   function linesOf(...tasks: object[]): readonly string[] {
     const counted = usesOf(...tasks).filter((use) => use.tasks !== undefined);
-    return linesOfUses(counted, { width: 200, paint: (text) => text });
+    return formatFeatureUses(counted, { width: 200, paint: (text) => text });
   }
 
   test('lists an ignored field as ignored, not as working', () => {

@@ -1,7 +1,7 @@
 import { Socket } from 'node:net';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { TicketRevocation } from '../../../src/daemon/agent/access/ticket-revocation.js';
-import { type Asking, Unproven } from '../../../src/http/authenticator.js';
+import { type RequestCredentials, AuthenticationFailure } from '../../../src/http/authenticator.js';
 import type { Caller } from '../../../src/security/caller.js';
 import { TICKET_LIFE_MS } from '../../../src/security/tickets/tickets.js';
 
@@ -22,8 +22,8 @@ function start() {
   );
   const connect = (principal: string) => {
     const socket = new Socket();
-    const asking = { remoteIp: principal, request: { socket } } as unknown as Asking;
-    return { socket, isRefused: revocation.authenticate(asking, 'readwrite') instanceof Unproven };
+    const asking = { remoteIp: principal, request: { socket } } as unknown as RequestCredentials;
+    return { socket, isRefused: revocation.authenticate(asking, 'readwrite') instanceof AuthenticationFailure };
   };
   return { connect, deleted, findRevoked };
 }

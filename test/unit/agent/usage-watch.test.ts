@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { UseReading } from '../../../src/daemon/agent/oversubscription/gauges.js';
 import { UsageCurve } from '../../../src/daemon/agent/usage/usage-curve.js';
-import { UsageWatch } from '../../../src/daemon/agent/usage/usage-watch.js';
+import { UsageMonitor } from '../../../src/daemon/agent/usage/usage-watch.js';
 import { CoreHarness } from './core-harness.js';
 
 describe('the curve of a container', () => {
@@ -42,7 +42,7 @@ describe('the watch', () => {
     let secs = 0;
     const reading = (): UseReading => ({ cpuSecs: secs, memBytes: 1 });
     const clock = { now: () => ({ monotonicMs: 1000 * secs, unixMs: 1000 * secs }) };
-    const watch = new UsageWatch({
+    const watch = new UsageMonitor({
       clock,
       gauges: { readUse: reading },
       view,
@@ -97,7 +97,7 @@ describe('the watch', () => {
       // Of an engine that does not answer there is only what it may use.
       return Promise.resolve({ timestamp: secs, cpus_limit: 4, ...(secs > 8 && secs < 15 ? {} : used) });
     };
-    const watch = new UsageWatch({ clock, gauges: { readUse: () => undefined }, view, usage });
+    const watch = new UsageMonitor({ clock, gauges: { readUse: () => undefined }, view, usage });
     for (; secs < 20; secs++) {
       watch.look();
       await new Promise(setImmediate);

@@ -17,7 +17,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { formatUuid } from '../../../src/base/random.js';
-import { findPlaces } from '../../../src/runtime/volumes/volume.js';
+import { findVolumeDisks } from '../../../src/runtime/volumes/volume.js';
 import { VolumeDirectories } from '../../../src/runtime/volumes/volume-directories.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import type { MemoryCheckpointStore } from '../../harness/memory-checkpoint.js';
@@ -156,7 +156,7 @@ describe.each<Kind>(['root', 'path', 'mount'])('on a %s disk, an agent that dies
   ): Promise<{ next: Agent; state: mesos.OperationState | undefined }> {
     const next = new Agent(store, 2);
     const repeated = new Set([...next.core.view.operations.keys()]);
-    await directories.remove(await directories.findLeftovers(findPlaces([configured()]), repeated));
+    await directories.remove(await directories.findLeftovers(findVolumeDisks([configured()]), repeated));
     await next.changeDirectories();
     if (!repeated.has(formatUuid(UUID))) next.frame({ reconcile_operations: { operations: [{ uuid: UUID }] } });
     return { next, state: next.settle(UUID) };

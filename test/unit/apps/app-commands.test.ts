@@ -1,14 +1,14 @@
 import { describe, expect, test } from 'vitest';
 import { findApp } from '../../../src/cli/app/app-name.js';
-import { appOf } from '../../../src/cli/app/app-request.js';
+import { buildAppDefinition } from '../../../src/cli/app/app-request.js';
 import { APP_COLUMNS, appRecord, appRows } from '../../../src/cli/app/app-rows.js';
 import { describeChange } from '../../../src/cli/app/describe-change.js';
-import { describeApp, detailRecord } from '../../../src/cli/app/show-app.js';
+import { describeApp, appDetailRecord } from '../../../src/cli/app/show-app.js';
 import { explainState } from '../../../src/cli/app/why-app.js';
 import { logNamesOf } from '../../../src/cli/task/task-logs.js';
 import type { AppReport } from '../../../src/services/http/reports.js';
 import { readApp } from '../../../src/services/spec/read-app.js';
-import { plainContext } from '../../../src/views/facts/field.js';
+import { plainRowContext } from '../../../src/views/facts/field.js';
 import { schemaErrors } from '../../harness/schemas.js';
 import { reportOf, specOf, VERSION } from './fixtures.js';
 
@@ -63,7 +63,7 @@ describe('what a file changes', () => {
 
 describe('flags of app run', () => {
   const app = (input: object) =>
-    appOf('/web', { words: ['./serve'], env: [], role: '*', health: {}, ...input }, { HOME: '/root' });
+    buildAppDefinition('/web', { words: ['./serve'], env: [], role: '*', health: {}, ...input }, { HOME: '/root' });
 
   test('are what the API takes', () => {
     const json = app({
@@ -147,14 +147,14 @@ describe('what is shown', () => {
   test('problems stand first', () => {
     const rows = appRows([reportOf({ id: '/a' }), reportOf({ id: '/z' }, { state: 'waiting' }), bad]);
     expect(rows.map(({ report }) => report.id)).toEqual(['/shop/web', '/z', '/a']);
-    const cells = APP_COLUMNS.map((column) => rows[0] && column.text(rows[0], plainContext(NOW)));
+    const cells = APP_COLUMNS.map((column) => rows[0] && column.text(rows[0], plainRowContext(NOW)));
     expect(cells).toEqual(['shop/web', 'degraded', '0/1', '1', '128M', '-', '60s']);
   });
 
   test('JSON is as its schemas say', () => {
     expect(schemaErrors('app-list', [appRecord(bad), appRecord(reportOf({}))])).toEqual([]);
     expect(schemaErrors('app-change', appRecord(bad))).toEqual([]);
-    expect(schemaErrors('app-show', JSON.parse(JSON.stringify(detailRecord(bad))))).toEqual([]);
+    expect(schemaErrors('app-show', JSON.parse(JSON.stringify(appDetailRecord(bad))))).toEqual([]);
   });
 
   test('one app tells what is wrong with it', () => {

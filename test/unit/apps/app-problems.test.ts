@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { appRecord } from '../../../src/cli/app/app-rows.js';
 import { describeChange } from '../../../src/cli/app/describe-change.js';
-import { RolloutVerdict, timeoutError } from '../../../src/cli/app/rollout-verdict.js';
+import { RolloutEvaluator, timeoutError } from '../../../src/cli/app/rollout-verdict.js';
 import { describeApp } from '../../../src/cli/app/show-app.js';
 import { explainState } from '../../../src/cli/app/why-app.js';
 import type { AppReport } from '../../../src/services/http/reports.js';
@@ -22,7 +22,7 @@ function instanceOf(incarnation: number, more: object = {}): NonNullable<AppRepo
 }
 
 describe('the wait for a deployment', () => {
-  const verdictOf = (isNew: boolean) => new RolloutVerdict('/web', { deploymentId: 'd1', isNew, isReturning: false });
+  const verdictOf = (isNew: boolean) => new RolloutEvaluator('/web', { deploymentId: 'd1', isNew, isReturning: false });
   const exits = new Map([[ID, { count: 3, incarnation: 3, taskId: `${ID}._app.3`, message: 'exit 1' }]]);
   const starts = { failed: 3, hasRun: true, message: 'exit 1', exits };
 

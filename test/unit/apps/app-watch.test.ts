@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
-import { AppWatch, type Look, type WatchedServices } from '../../../src/cli/app/app-watch.js';
-import type { ServicesEvent } from '../../../src/services/client/services-client.js';
+import { AppWatch, type AppObservation, type WatchedServices } from '../../../src/cli/app/app-watch.js';
+import type { ServicesStreamEvent } from '../../../src/services/client/services-client.js';
 import type { AppReport } from '../../../src/services/http/reports.js';
 import { reportOf } from './fixtures.js';
 
@@ -12,10 +12,10 @@ class FakeServices implements WatchedServices {
   streams = 0;
   /** Of the next look. */
   failure: MesoError | undefined;
-  #queue: (ServicesEvent | 'end')[] = [];
+  #queue: (ServicesStreamEvent | 'end')[] = [];
   #wake: () => void = () => undefined;
 
-  tell(...events: (ServicesEvent | 'end')[]): void {
+  tell(...events: (ServicesStreamEvent | 'end')[]): void {
     this.#queue.push(...events);
     this.#wake();
   }
@@ -27,7 +27,7 @@ class FakeServices implements WatchedServices {
     return failure === undefined ? Promise.resolve(this.report) : Promise.reject(failure);
   }
 
-  async *events(signal: AbortSignal, onOpen: () => void): AsyncGenerator<ServicesEvent, void> {
+  async *events(signal: AbortSignal, onOpen: () => void): AsyncGenerator<ServicesStreamEvent, void> {
     this.streams += 1;
     onOpen();
     signal.addEventListener('abort', () => this.#wake(), { once: true });
@@ -43,12 +43,12 @@ class FakeServices implements WatchedServices {
   }
 }
 
-const changed: ServicesEvent = { type: 'instance_changed_event', body: { runSpecId: '/web' } };
-const status = (taskStatus: string, message = ''): ServicesEvent => ({
+const changed: ServicesStreamEvent = { type: 'instance_changed_event', body: { runSpecId: '/web' } };
+const status = (taskStatus: string, message = ''): ServicesStreamEvent => ({
   type: 'status_update_event',
   body: { appId: '/web', taskStatus, message },
 });
-const whenReady = ({ report }: Look): true | undefined => (report?.ready === 3 ? true : undefined);
+const whenReady = ({ report }: AppObservation): true | undefined => (report?.ready === 3 ? true : undefined);
 
 test('looks again only when something of the app happened', async () => {
   const services = new FakeServices();

@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import { present } from '../../../src/base/assert.js';
 import { readDefinitions } from '../../../src/cli/app/definition-files.js';
-import { planOf } from '../../../src/cli/app/deploy-plan.js';
-import { keptJob } from '../../../src/cli/job/kept-job.js';
+import { planAppDeploy } from '../../../src/cli/app/deploy-plan.js';
+import { normalizeJobDefinition } from '../../../src/cli/job/kept-job.js';
 import type { JobSpec } from '../../../src/services/jobs/job-spec.js';
 import { reportOf } from './fixtures.js';
 
@@ -22,7 +22,7 @@ function plan(written: object, stored: object = {}) {
   const [definition] = readDefinitions(JSON.stringify({ id: 'web', cmd: './serve', ...written }), 'web.json');
   const report = reportOf(longForm({ servicePort: 10_001, ...stored }));
   const found = { definition: present(definition, 'the file has an app'), file: 'web.json' };
-  const { json, text } = planOf(found, new Map([['/web', report]]));
+  const { json, text } = planAppDeploy(found, new Map([['/web', report]]));
   return { text, hasLabels: JSON.stringify(json).includes('mesoctl.port-variables') };
 }
 
@@ -47,11 +47,11 @@ test('a file that relies on the defaults of its account changes nothing when it 
   const [definition] = readDefinitions(JSON.stringify({ id: 'web', cmd: './serve', ...longForm() }), 'web.json');
   const found = { definition: present(definition, 'the file has an app'), file: 'web.json' };
   const reports = new Map([['/web', reportOf({ ...longForm(), ...defaults })]]);
-  expect(planOf(found, reports, defaults)).toMatchObject({ text: 'nothing changes.', isAny: false });
+  expect(planAppDeploy(found, reports, defaults)).toMatchObject({ text: 'nothing changes.', isAny: false });
 
   const job = { id: 'report', run: { cmd: 'true' } };
-  const before = keptJob({ ...job, run: { ...job.run, ...defaults } }, 0) as JobSpec;
-  expect(keptJob(job, 0, { before, defaults })).toEqual(before);
+  const before = normalizeJobDefinition({ ...job, run: { ...job.run, ...defaults } }, 0) as JobSpec;
+  expect(normalizeJobDefinition(job, 0, { before, defaults })).toEqual(before);
   // The scheduler keeps the role of a job whose definition names none, for every account.
-  expect(keptJob(job, 0, { before })).toMatchObject({ run: { role: 'a' } });
+  expect(normalizeJobDefinition(job, 0, { before })).toMatchObject({ run: { role: 'a' } });
 });

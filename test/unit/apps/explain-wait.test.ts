@@ -1,18 +1,18 @@
 /** Why an app waits, where the master only knows that its scheduler has declined an offer. */
 import { expect, test } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
-import { askForApp, withOwnRules } from '../../../src/cli/app/explain-wait.js';
-import type { Reject } from '../../../src/services/core/view.js';
+import { explainAppPlacement, withSchedulerReasons } from '../../../src/cli/app/explain-wait.js';
+import type { OfferRejectionCount } from '../../../src/services/core/view.js';
 import type * as extension from '../../../src/wire/gen/mesoctl-api.js';
 import { appSpec } from '../../sim/services/specs.js';
 
 const FILTERED = { code: 'FILTERED', agents: 1, message: 'a1 was declined' } as const;
 const IN_USE = { code: 'IN_USE', agents: 2, message: '2 agents have their cpus in use' } as const;
 
-function explain(reason: Reject['reason'], ...reasons: extension.Response_Why['reasons'] & object) {
+function explain(reason: OfferRejectionCount['reason'], ...reasons: extension.Response_Why['reasons'] & object) {
   const offers = { processed: 3, unused: 3, rejects: [{ reason, declined: 3, processed: 3 }] };
   const answer = { summary: 'of the master', first_step: 'Let the framework send REVIVE.', reasons };
-  return withOwnRules(answer, { spec: appSpec('/web'), wait: { count: 1, since: 0, delayLeftMs: 0, offers } });
+  return withSchedulerReasons(answer, { spec: appSpec('/web'), wait: { count: 1, since: 0, delayLeftMs: 0, offers } });
 }
 
 test('it is told by the rule that the offer broke', () => {
@@ -36,6 +36,6 @@ test("an account that the master refuses gets the scheduler's count of declined 
   const session = { cluster: { client: { why: () => Promise.reject(new MesoError('NOT_ALLOWED', 'refused WHY')) } } };
   const offers = { processed: 3, unused: 3, rejects: [{ reason: 'InsufficientCpus', declined: 3, processed: 3 }] };
   const report = { spec: appSpec('/web'), wait: { count: 1, since: 0, delayLeftMs: 0, offers } };
-  const { summary } = await askForApp(session as never, report as never, new AbortController().signal);
+  const { summary } = await explainAppPlacement(session as never, report as never, new AbortController().signal);
   expect(summary).toMatch(/^Of 3 offers 3 .* cpus\. Only an account/);
 });

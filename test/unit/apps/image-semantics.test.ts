@@ -2,18 +2,18 @@
 import { describe, expect, test } from 'vitest';
 import { present } from '../../../src/base/assert.js';
 import { seededRandom } from '../../../src/base/random.js';
-import { parseEdit } from '../../../src/cli/app/app-edit.js';
-import { type AppInput, appOf } from '../../../src/cli/app/app-request.js';
+import { parseAppEdit } from '../../../src/cli/app/app-edit.js';
+import { type AppInput, buildAppDefinition } from '../../../src/cli/app/app-request.js';
 import { readDefinitions } from '../../../src/cli/app/definition-files.js';
-import { findDefinitions } from '../../../src/cli/import/found-definitions.js';
-import { runOf, runWith } from '../../../src/cli/job/job-request.js';
+import { extractDefinitions } from '../../../src/cli/import/found-definitions.js';
+import { buildJobRunSpec, updateJobRunSpec } from '../../../src/cli/job/job-request.js';
 import { parseTaskRequest } from '../../../src/cli/launch/task-request.js';
 import { needsNewTasks } from '../../../src/services/core/configuration.js';
 import type { JobSpec } from '../../../src/services/jobs/job-spec.js';
 import { newRun } from '../../../src/services/jobs/run.js';
 import { demandOf } from '../../../src/services/jobs/run-demand.js';
 import type { ContainerSupport } from '../../../src/services/placement/engine-needs.js';
-import { mayRunOn, shapeOf } from '../../../src/services/placement/shape.js';
+import { mayRunOn, resourceProfileOf } from '../../../src/services/placement/shape.js';
 import { taskInfo } from '../../../src/services/placement/task-info.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { readApp } from '../../../src/services/spec/read-app.js';
@@ -59,15 +59,15 @@ const app = (json: object, existing?: AppSpec, isPartial = false) =>
   valid(readApp(sent(json), { existing, isPartial, defaults }));
 const job = (json: object, existing?: JobSpec) => valid(readJob(sent(json), defaults, existing?.run));
 const file = (keys: string) => present(readDefinitions(`{id: db, ${keys}}`, 'db.yaml')[0], 'it has one').json;
-const run = (input: Partial<AppInput> = {}) => app(appOf('/db', { ...INPUT, ...input }, {}));
-const set = (spec: AppSpec, input: Partial<AppInput>) => app(parseEdit({ words: [], ...input }, {})(spec), spec, true);
+const run = (input: Partial<AppInput> = {}) => app(buildAppDefinition('/db', { ...INPUT, ...input }, {}));
+const set = (spec: AppSpec, input: Partial<AppInput>) => app(parseAppEdit({ words: [], ...input }, {})(spec), spec, true);
 const schedule = (spec: JobSpec, input: Partial<AppInput>) =>
   job(
-    { run: runWith(writeJob(spec).run as Record<string, unknown>, { ...INPUT, image: undefined, ...input }, {}) },
+    { run: updateJobRunSpec(writeJob(spec).run as Record<string, unknown>, { ...INPUT, image: undefined, ...input }, {}) },
     spec,
   );
 const fits = (spec: AppSpec, agent: ContainerSupport) =>
-  mayRunOn(shapeOf(spec), { host: 'a1', attributes: [] }, agent, undefined);
+  mayRunOn(resourceProfileOf(spec), { host: 'a1', attributes: [] }, agent, undefined);
 
 function launch(spec: AppSpec | JobSpec, agent: ContainerSupport = {}) {
   const demand =
@@ -95,7 +95,7 @@ describe('a new definition', () => {
     ['app run --runtime docker', () => run({ words: args, runtime: 'docker' })],
     ['an app file', () => app(file('image: db, args: [echo, hi]'))],
     ["Marathon's type DOCKER", () => app({ container: DOCKER, args })],
-    ['job run', () => job({ run: runOf({ ...INPUT, words: args }, {}) })],
+    ['job run', () => job({ run: buildJobRunSpec({ ...INPUT, words: args }, {}) })],
     ["Metronome's docker", () => job({ run: { docker: DOCKER.docker, args } })],
   ])('of %s has Docker semantics with either containerizer, and its words replace CMD', (_, define) => {
     for (const hasEngine of [false, true])
@@ -114,7 +114,7 @@ describe('a new definition', () => {
     ['app set', () => set(run(), FLAGS)],
     ['an app file', () => app(file(KEYS))],
     ["a round trip through Marathon's API", () => app(writeApp(run(FLAGS)), run(FLAGS))],
-    ['job run', () => job({ run: runOf({ ...INPUT, ...FLAGS }, {}) })],
+    ['job run', () => job({ run: buildJobRunSpec({ ...INPUT, ...FLAGS }, {}) })],
     ['job schedule', () => schedule(job(file('run: {image: db}')), FLAGS)],
     ['a job file whose image is then changed', () => schedule(job(file(`run: {${KEYS}}`)), { image: 'db:2' })],
   ])('passes on the options of %s', (_, define) => {
@@ -168,12 +168,12 @@ describe('a new definition', () => {
     ['--stop-signal: "QUIET" is not a signal', () => run({ stopSignal: 'QUIET' })],
     ['A number without a unit is MB', () => run({ shmSize: '67108864' })],
     ['--volume: a persistent volume cannot be added', () => set(run(), { volumes: ['data:/data'] })],
-    ['a job stores it only', () => runOf({ ...INPUT, dockerParams: ['init=true'] }, {})],
-    ['mount an absolute path of the agent', () => runOf({ ...INPUT, ...NO_IMAGE, volumes: ['data:/data'] }, {})],
+    ['a job stores it only', () => buildJobRunSpec({ ...INPUT, dockerParams: ['init=true'] }, {})],
+    ['mount an absolute path of the agent', () => buildJobRunSpec({ ...INPUT, ...NO_IMAGE, volumes: ['data:/data'] }, {})],
     ['cannot be added to an existing app', () => set(run(NO_IMAGE), { volumes: ['data:/data'] })],
     ['--volume-size', () => run({ volumeSize: '1G' })],
     ['applies only to an image', () => file('cmd: serve, workdir: /srv')],
-    ['a job cannot have a persistent volume', () => runOf({ ...INPUT, volumes: ['data:/data'] }, {})],
+    ['a job cannot have a persistent volume', () => buildJobRunSpec({ ...INPUT, volumes: ['data:/data'] }, {})],
   ])('is refused with: %s', (message, define) => {
     expect(define).toThrow(message);
   });
@@ -206,7 +206,7 @@ describe('a definition with Mesos semantics', () => {
 
 describe("a definition that is read from Marathon's or Metronome's API", () => {
   const labels = { team: 'a' };
-  const imported = (json: object) => (findDefinitions(sent(json), 'export')[0] as { json: object }).json;
+  const imported = (json: object) => (extractDefinitions(sent(json), 'export')[0] as { json: object }).json;
 
   test.each([
     ['DOCKER', { hostUser: 'daemon', user: 'root' }],
@@ -259,15 +259,15 @@ describe('--runtime docker', () => {
   const input = { ...INPUT, runtime: 'docker' } as const;
 
   test('asks for host user root, so that an account without root is refused', () => {
-    expect([appOf('/db', input, {}).hostUser, runOf(input, {}).hostUser]).toEqual(['root', 'root']);
+    expect([buildAppDefinition('/db', input, {}).hostUser, buildJobRunSpec(input, {}).hostUser]).toEqual(['root', 'root']);
   });
 
   test('sets no host user with Mesos semantics', () => {
-    expect(appOf('/db', { ...input, imageSemantics: 'mesos' }, {}).hostUser).toBeUndefined();
-    expect(runWith({ docker: DOCKER.docker }, input, {}).hostUser).toBeUndefined();
+    expect(buildAppDefinition('/db', { ...input, imageSemantics: 'mesos' }, {}).hostUser).toBeUndefined();
+    expect(updateJobRunSpec({ docker: DOCKER.docker }, input, {}).hostUser).toBeUndefined();
   });
 
   test('is refused for a stored job with another host user', () => {
-    expect(() => runWith({ docker: DOCKER.docker, hostUser: 'ann' }, input, {})).toThrow('--host-user root');
+    expect(() => updateJobRunSpec({ docker: DOCKER.docker, hostUser: 'ann' }, input, {})).toThrow('--host-user root');
   });
 });

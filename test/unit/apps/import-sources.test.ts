@@ -2,8 +2,8 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
-import { findDefinitions } from '../../../src/cli/import/found-definitions.js';
-import { readSource } from '../../../src/cli/import/marathon-source.js';
+import { extractDefinitions } from '../../../src/cli/import/found-definitions.js';
+import { readMarathonSource } from '../../../src/cli/import/marathon-source.js';
 
 const APP = { id: '/web', cmd: './serve' };
 const GROUPS = { id: '/', apps: [APP] };
@@ -18,7 +18,7 @@ async function importFrom(respond: (url: string) => readonly [status: number, bo
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   onTestFinished(() => void server.close());
   const { port } = server.address() as AddressInfo;
-  return readSource(`http://127.0.0.1:${port}`, { signal: new AbortController().signal });
+  return readMarathonSource(`http://127.0.0.1:${port}`, { signal: new AbortController().signal });
 }
 
 it('reads a Marathon, which answers 500 for the unknown path of jobs', async () => {
@@ -51,11 +51,11 @@ it.each([
   ['the groups of an earlier release', { pods: [POD] }],
   ['/v2/pods/::status', [POD_STATUS]],
 ])('finds the definition of a pod in %s', (_, document) => {
-  const found = findDefinitions(document, 'file');
+  const found = extractDefinitions(document, 'file');
   expect(found).toMatchObject([{ kind: 'pod', json: POD }]);
-  expect(found).toEqual(findDefinitions(POD, 'file'));
+  expect(found).toEqual(extractDefinitions(POD, 'file'));
 });
 
 it('finds the apps in a response of /v2/apps/*', () => {
-  expect(findDefinitions({ '*': [APP] }, 'file')).toMatchObject([{ kind: 'app', json: APP }]);
+  expect(extractDefinitions({ '*': [APP] }, 'file')).toMatchObject([{ kind: 'app', json: APP }]);
 });

@@ -1,10 +1,10 @@
 /** What the commands of apps make of a pod. */
 import { expect, test } from 'vitest';
 import { describeChange } from '../../../src/cli/app/describe-change.js';
-import { refuseUnknownContainer, taskIn } from '../../../src/cli/app/pod-containers.js';
+import { refuseUnknownContainer, instanceTaskId } from '../../../src/cli/app/pod-containers.js';
 import { describeApp } from '../../../src/cli/app/show-app.js';
-import { findDefinitions } from '../../../src/cli/import/found-definitions.js';
-import { planOf } from '../../../src/cli/import/import-plan.js';
+import { extractDefinitions } from '../../../src/cli/import/found-definitions.js';
+import { planImport } from '../../../src/cli/import/import-plan.js';
 import type { Instance } from '../../../src/services/core/model.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { readPod } from '../../../src/services/spec/read-pod.js';
@@ -54,7 +54,7 @@ test('a change names the containers, and not what follows from them', () => {
 
 test('a container is the one that is named, or the first that has not ended', () => {
   const instance = instanceOf('a', true);
-  expect([taskIn(instance, undefined), taskIn(instance, 'init')]).toEqual([
+  expect([instanceTaskId(instance, undefined), instanceTaskId(instance, 'init')]).toEqual([
     'web.instance-a.web.1',
     'web.instance-a.init.1',
   ]);
@@ -69,12 +69,12 @@ test('import takes the pods of groups, and says what is against one', () => {
     containers: [{ ...INIT, volumeMounts: [{ name: 'v', mountPath: 'v' }] }],
     volumes: [{ name: 'v', persistent: { size: 1 } }],
   };
-  const found = findDefinitions(
+  const found = extractDefinitions(
     { id: '/', pods: [pod, { ...pod, id: '/new' }, kept, { ...kept, id: '/bad', volumes: [] }] },
     'marathon',
   );
   const here = { apps: [report], groups: [], jobs: [], defaultUser: 'nobody', nowMs: 0 };
-  expect(found.map((one) => planOf(one, here))).toMatchObject([
+  expect(found.map((one) => planImport(one, here))).toMatchObject([
     { kind: 'pod', id: '/web', fate: 'same' },
     { kind: 'pod', id: '/new', fate: 'new', json: { containers: pod.containers } },
     { kind: 'pod', id: '/kept', fate: 'new', notes: [expect.stringContaining('volumes begin empty')] },

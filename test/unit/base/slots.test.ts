@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { Slots } from '../../../src/base/system/slots.js';
+import { Semaphore } from '../../../src/base/system/slots.js';
 
 const aWhile = () => new Promise((resolve) => setImmediate(resolve));
 
 test('no more slots are taken at a time than there are, in the order in which they were asked for', async () => {
-  const slots = new Slots(2);
+  const slots = new Semaphore(2);
   const begun: number[] = [];
   const leaves: (() => void)[] = [];
   for (let i = 0; i < 5; i++)
@@ -22,7 +22,7 @@ test('no more slots are taken at a time than there are, in the order in which th
 });
 
 test('who gives up waits no longer, and takes no slot', async () => {
-  const slots = new Slots(1);
+  const slots = new Semaphore(1);
   const leave = await slots.take();
   const giveUp = new AbortController();
   const waiting = slots.take(giveUp.signal);

@@ -8,7 +8,7 @@ import { readTextFile, readTextFileSync } from '../../../src/base/system/read-te
 import { decodeText } from '../../../src/base/text/decode-text.js';
 import { formatDuration, parseDuration } from '../../../src/base/text/duration.js';
 import { parseMegabytes, parseSize } from '../../../src/base/text/size.js';
-import { timerDelay } from '../../../src/base/timer-delay.js';
+import { clampTimerDelay } from '../../../src/base/timer-delay.js';
 
 describe('durations', () => {
   it.each([
@@ -137,7 +137,7 @@ describe('files of any size', () => {
 
 describe('delays', () => {
   it('are never longer than a timer takes, which would be over at once', () => {
-    expect([5, 4 * 604_800_000, Number.POSITIVE_INFINITY].map(timerDelay)).toEqual([5, 2 ** 31 - 1, 2 ** 31 - 1]);
+    expect([5, 4 * 604_800_000, Number.POSITIVE_INFINITY].map(clampTimerDelay)).toEqual([5, 2 ** 31 - 1, 2 ** 31 - 1]);
   });
 });
 

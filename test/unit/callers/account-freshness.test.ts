@@ -1,8 +1,8 @@
 // How long a master without a leader trusts its copy of the accounts.
 import { expect, it } from 'vitest';
 import { AccountFreshness } from '../../../src/daemon/master/callers/account-freshness.js';
-import type { Asking } from '../../../src/http/authenticator.js';
-import { type Caller, SERVICES } from '../../../src/security/caller.js';
+import type { RequestCredentials } from '../../../src/http/authenticator.js';
+import { type Caller, SERVICES_CALLER } from '../../../src/security/caller.js';
 
 const ANN: Caller = { proof: 'token', principal: 'ann', level: 'admin' };
 const UNAVAILABLE = { rejection: { code: 'unavailable' } };
@@ -11,7 +11,7 @@ it('refuses accounts after 15 s without a leader, except for root, the services 
   let nowMs = 0;
   const freshness = new AccountFreshness({ now: () => ({ unixMs: nowMs, monotonicMs: nowMs }) });
   const ask = (caller: Caller, url = '/flags') =>
-    freshness.guard({ authenticate: () => caller }).authenticate({ request: { url } } as Asking, 'readonly');
+    freshness.guard({ authenticate: () => caller }).authenticate({ request: { url } } as RequestCredentials, 'readonly');
   freshness.onLeadership(true);
   nowMs = 60_000;
   freshness.onLeadership(false);
@@ -22,7 +22,7 @@ it('refuses accounts after 15 s without a leader, except for root, the services 
   expect(ask(ANN)).toMatchObject(UNAVAILABLE);
   expect(ask(ANN, '/metrics/../flags')).toMatchObject(UNAVAILABLE);
   expect(ask(ANN, '/metrics')).toBe(ANN);
-  for (const caller of [SERVICES, { ...ANN, isRoot: true } as const]) expect(ask(caller)).toBe(caller);
+  for (const caller of [SERVICES_CALLER, { ...ANN, isRoot: true } as const]) expect(ask(caller)).toBe(caller);
   freshness.onLeadership(true);
   expect(ask(ANN)).toBe(ANN);
 });

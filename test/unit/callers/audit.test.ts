@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { AuditFile } from '../../../src/daemon/http/audit/audit-file.js';
 import {
-  EXTENSION_CALL_NEEDS,
-  OPERATOR_CALL_NEEDS,
-  SCHEDULER_CALL_NEEDS,
+  MASTER_EXTENSION_CALL_PERMISSIONS,
+  MASTER_CALL_PERMISSIONS,
+  SCHEDULER_CALL_PERMISSIONS,
 } from '../../../src/daemon/master/http/call-needs.js';
-import { Auditor, lineOfCall, lineOfRequest } from '../../../src/http/audit/auditor.js';
-import { NOBODY } from '../../../src/security/caller.js';
+import { Auditor, auditLineOfCall, auditLineOfRequest } from '../../../src/http/audit/auditor.js';
+import { ANONYMOUS_CALLER } from '../../../src/security/caller.js';
 import { silentLogger } from '../http/fixture.js';
 
 const scratch = mkdtempSync(join(tmpdir(), 'mesoctl-audit-'));
@@ -19,41 +19,41 @@ afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 describe('a line', () => {
   const id = (value: string) => ({ value });
   test.each([
-    ['TEARDOWN', OPERATOR_CALL_NEEDS.TEARDOWN, { teardown: { framework_id: id('9d4b-0003') } }, '9d4b-0003'],
+    ['TEARDOWN', MASTER_CALL_PERMISSIONS.TEARDOWN, { teardown: { framework_id: id('9d4b-0003') } }, '9d4b-0003'],
     [
       'UPDATE_WEIGHTS',
-      OPERATOR_CALL_NEEDS.UPDATE_WEIGHTS,
+      MASTER_CALL_PERMISSIONS.UPDATE_WEIGHTS,
       { update_weights: { weight_infos: [{ role: 'a', weight: 2 }, { role: 'b' }] } },
       'a b',
     ],
     [
       'START_MAINTENANCE',
-      OPERATOR_CALL_NEEDS.START_MAINTENANCE,
+      MASTER_CALL_PERMISSIONS.START_MAINTENANCE,
       { start_maintenance: { machines: [{ hostname: 'n1' }] } },
       'n1',
     ],
-    ['READ_FILE', OPERATOR_CALL_NEEDS.READ_FILE, { read_file: { path: '/master/log', offset: 0 } }, '/master/log'],
-    ['KILL', SCHEDULER_CALL_NEEDS.KILL, { framework_id: id('f'), kill: { task_id: id('web.1') } }, 'web.1'],
-    ['SET_USER', EXTENSION_CALL_NEEDS.SET_USER, { set_user: { name: 'ann', password: 'secretword' } }, 'ann'],
-    ['CREATE_TOKEN', EXTENSION_CALL_NEEDS.CREATE_TOKEN, { create_token: { user: 'ann' } }, 'ann'],
-    ['SET_LOGGING_LEVEL', OPERATOR_CALL_NEEDS.SET_LOGGING_LEVEL, { set_logging_level: { level: 3 } }, '3'],
+    ['READ_FILE', MASTER_CALL_PERMISSIONS.READ_FILE, { read_file: { path: '/master/log', offset: 0 } }, '/master/log'],
+    ['KILL', SCHEDULER_CALL_PERMISSIONS.KILL, { framework_id: id('f'), kill: { task_id: id('web.1') } }, 'web.1'],
+    ['SET_USER', MASTER_EXTENSION_CALL_PERMISSIONS.SET_USER, { set_user: { name: 'ann', password: 'secretword' } }, 'ann'],
+    ['CREATE_TOKEN', MASTER_EXTENSION_CALL_PERMISSIONS.CREATE_TOKEN, { create_token: { user: 'ann' } }, 'ann'],
+    ['SET_LOGGING_LEVEL', MASTER_CALL_PERMISSIONS.SET_LOGGING_LEVEL, { set_logging_level: { level: 3 } }, '3'],
   ] as const)('of %s says what it is about', (type, need, call, object) => {
-    expect(lineOfCall(type, need, { type, ...call })).toEqual({ event: 'call', action: type, object });
+    expect(auditLineOfCall(type, need, { type, ...call })).toEqual({ event: 'call', action: type, object });
   });
 
   test('is not written of what only reads', () => {
-    expect(lineOfCall('GET_STATE', OPERATOR_CALL_NEEDS.GET_STATE, {})).toBeUndefined();
-    expect(lineOfCall('GET_FLAGS', OPERATOR_CALL_NEEDS.GET_FLAGS, {})).toBeUndefined();
-    expect(lineOfCall('DECLINE', SCHEDULER_CALL_NEEDS.DECLINE, {})).toBeUndefined();
+    expect(auditLineOfCall('GET_STATE', MASTER_CALL_PERMISSIONS.GET_STATE, {})).toBeUndefined();
+    expect(auditLineOfCall('GET_FLAGS', MASTER_CALL_PERMISSIONS.GET_FLAGS, {})).toBeUndefined();
+    expect(auditLineOfCall('DECLINE', SCHEDULER_CALL_PERMISSIONS.DECLINE, {})).toBeUndefined();
     const quota = { at: 'object', actions: ['get_quotas', 'update_quotas'] } as const;
     const request = { method: 'GET', path: '/quota', query: new URLSearchParams() };
-    expect(lineOfRequest(request, quota, true)).toBeUndefined();
-    expect(lineOfRequest({ ...request, method: 'DELETE' }, quota, false)).toMatchObject({ action: 'DELETE /quota' });
+    expect(auditLineOfRequest(request, quota, true)).toBeUndefined();
+    expect(auditLineOfRequest({ ...request, method: 'DELETE' }, quota, false)).toMatchObject({ action: 'DELETE /quota' });
   });
 
   test('of a file says which', () => {
     const request = { method: 'GET', path: '/files/read', query: new URLSearchParams('path=/master/log&offset=0') };
-    expect(lineOfRequest(request, { at: 'door', action: 'access_mesos_logs' }, true)).toEqual({
+    expect(auditLineOfRequest(request, { at: 'door', action: 'access_mesos_logs' }, true)).toEqual({
       event: 'request',
       action: 'GET /files/read',
       object: '/master/log',
@@ -86,7 +86,7 @@ describe('a line', () => {
       },
     ]);
     // A stranger who is only asked is nothing to tell, and one who guesses cannot fill the log.
-    const stranger = { caller: NOBODY, remoteIp: '10.0.0.66' };
+    const stranger = { caller: ANONYMOUS_CALLER, remoteIp: '10.0.0.66' };
     auditor.note({ ...stranger, request: { headers: {} } }, 401, undefined);
     expect(lines).toHaveLength(1);
     for (let i = 0; i < 100; i++) auditor.note({ ...stranger, request }, 401, undefined);

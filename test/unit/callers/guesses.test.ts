@@ -1,16 +1,16 @@
 // How many wrong secrets somebody may try.
 import { expect, it } from 'vitest';
-import { Guesses } from '../../../src/http/guesses.js';
+import { LoginRateLimiter } from '../../../src/http/guesses.js';
 
 const HERE = '10.0.0.9';
-const tries = (guesses: Guesses, name: string, nowMs: number, most = 100) => {
+const tries = (guesses: LoginRateLimiter, name: string, nowMs: number, most = 100) => {
   let taken = 0;
   while (taken < most && guesses.admits(name, HERE, nowMs)) taken++;
   return taken;
 };
 
 it('ten in a minute for a name from an address, whatever else is tried from there', () => {
-  const guesses = new Guesses();
+  const guesses = new LoginRateLimiter();
   expect(tries(guesses, 'ann', 0)).toBe(10);
   for (let i = 0; i < 20_000; i++) guesses.admits(`nobody-${i}`, HERE, 1);
   expect(tries(guesses, 'ann', 59_999)).toBe(0);
@@ -19,11 +19,11 @@ it('ten in a minute for a name from an address, whatever else is tried from ther
 });
 
 it('right ones are not counted, however many come from one address', () => {
-  const guesses = new Guesses();
+  const guesses = new LoginRateLimiter();
   expect(tries(guesses, 'ann', 0, 9)).toBe(9);
   for (let i = 0; i < 20_000; i++) {
     expect(guesses.admits(`user-${i % 50}`, HERE, 0)).toBe(true);
-    guesses.forgive(`user-${i % 50}`, HERE);
+    guesses.recordSuccess(`user-${i % 50}`, HERE);
   }
   expect(guesses.left('ann', HERE, 0)).toBe(1);
 });

@@ -3,17 +3,17 @@ import { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { describe, expect, it } from 'vitest';
 import { reject } from '../../../src/base/rejection.js';
-import { OpenClients } from '../../../src/daemon/master/callers/open-clients.js';
-import { type Proven, Unproven } from '../../../src/http/authenticator.js';
-import { type Caller, NOBODY } from '../../../src/security/caller.js';
+import { InsecureClientTracker } from '../../../src/daemon/master/callers/open-clients.js';
+import { type AuthenticationOutcome, AuthenticationFailure } from '../../../src/http/authenticator.js';
+import { type Caller, ANONYMOUS_CALLER } from '../../../src/security/caller.js';
 
 const ANN: Caller = { proof: 'token', principal: 'ann' };
 
 function start() {
   let unixMs = 1_000_000;
-  let proven: Proven = NOBODY;
-  const clients = new OpenClients({ authenticate: () => proven }, { now: () => ({ unixMs, monotonicMs: unixMs }) });
-  const come = (socket: Socket, as: Proven, options: { readonly ip?: string; readonly path?: string } = {}) => {
+  let proven: AuthenticationOutcome = ANONYMOUS_CALLER;
+  const clients = new InsecureClientTracker({ authenticate: () => proven }, { now: () => ({ unixMs, monotonicMs: unixMs }) });
+  const come = (socket: Socket, as: AuthenticationOutcome, options: { readonly ip?: string; readonly path?: string } = {}) => {
     const { ip = '10.0.0.9', path = '/state?x=1' } = options;
     proven = as;
     const request = { method: 'GET', url: path, socket } as IncomingMessage;
@@ -31,8 +31,8 @@ const encrypted = () => new TLSSocket(new Socket());
 describe('who still comes without TLS or credentials', () => {
   it('is listed with what is missing, newest first', () => {
     const { clients, come } = start();
-    expect(come(plain(), NOBODY)).toBe(NOBODY);
-    come(encrypted(), NOBODY, { ip: '10.0.0.8' });
+    expect(come(plain(), ANONYMOUS_CALLER)).toBe(ANONYMOUS_CALLER);
+    come(encrypted(), ANONYMOUS_CALLER, { ip: '10.0.0.8' });
     come(plain(), ANN, { ip: '10.0.0.7' });
     come(encrypted(), ANN, { ip: '10.0.0.6' });
     expect(clients.list()).toMatchObject({
@@ -48,8 +48,8 @@ describe('who still comes without TLS or credentials', () => {
   it('is forgotten when it comes as it should, unless an old connection is still open', () => {
     const { clients, come } = start();
     const [first, second] = [plain(), plain()];
-    come(first, NOBODY);
-    come(second, NOBODY);
+    come(first, ANONYMOUS_CALLER);
+    come(second, ANONYMOUS_CALLER);
     second.destroy();
     come(encrypted(), ANN);
     expect(clients.list().total).toBe(1);
@@ -60,8 +60,8 @@ describe('who still comes without TLS or credentials', () => {
   it('is forgotten after a day, unless its connection lasts', () => {
     const { clients, come, pass } = start();
     const [gone, here] = [plain(), plain()];
-    come(gone, NOBODY);
-    come(here, NOBODY, { path: '/api/v1/scheduler' });
+    come(gone, ANONYMOUS_CALLER);
+    come(here, ANONYMOUS_CALLER, { path: '/api/v1/scheduler' });
     gone.destroy();
     pass(24 * 3_600_000 + 1);
     expect(clients.list()).toMatchObject({ total: 1, clients: [{ what: 'GET /api/v1/scheduler' }] });
@@ -69,14 +69,14 @@ describe('who still comes without TLS or credentials', () => {
 
   it('is not who was refused', () => {
     const { clients, come } = start();
-    come(plain(), new Unproven(reject('unauthenticated', 'no'), {}));
+    come(plain(), new AuthenticationFailure(reject('unauthenticated', 'no'), {}));
     expect(clients.list().total).toBe(0);
   });
 
   it('fills no memory', () => {
     const { clients, come } = start();
     const socket = plain();
-    for (let index = 0; index < 10_050; index += 1) come(socket, NOBODY, { path: `/files/${index}` });
+    for (let index = 0; index < 10_050; index += 1) come(socket, ANONYMOUS_CALLER, { path: `/files/${index}` });
     expect(clients.list()).toMatchObject({ total: 10_000, clients: { length: 100 } });
   });
 });

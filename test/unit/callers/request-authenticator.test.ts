@@ -4,13 +4,13 @@ import { describe, expect, test } from 'vitest';
 import { isRejection, reject } from '../../../src/base/rejection.js';
 import { Credentials, parseCredentials } from '../../../src/daemon/http/callers/credentials.js';
 import {
-  type AskedRealm,
+  type AuthenticatedRealm,
   RequestAuthenticator,
   type RequestAuthenticatorOptions,
 } from '../../../src/daemon/http/callers/request-authenticator.js';
-import type { Asking } from '../../../src/http/authenticator.js';
-import { Unproven } from '../../../src/http/authenticator.js';
-import { Guesses } from '../../../src/http/guesses.js';
+import type { RequestCredentials } from '../../../src/http/authenticator.js';
+import { AuthenticationFailure } from '../../../src/http/authenticator.js';
+import { LoginRateLimiter } from '../../../src/http/guesses.js';
 
 const CREDENTIALS = new Credentials([
   { principal: 'old', secret: 'pw' },
@@ -31,7 +31,7 @@ class Door {
       clock: { now: () => ({ monotonicMs: this.unixMs, unixMs: this.unixMs }) },
       modeOf: () => 'demanded',
       credentials: CREDENTIALS,
-      guesses: new Guesses(),
+      guesses: new LoginRateLimiter(),
       tokens: [
         (token) =>
           token.startsWith('mct_')
@@ -46,15 +46,15 @@ class Door {
   /** The principal, or status and challenge. */
   async ask(
     headers: Readonly<Record<string, string>>,
-    { realm = 'readonly' as AskedRealm, from = '10.0.0.9', query = '' } = {},
+    { realm = 'readonly' as AuthenticatedRealm, from = '10.0.0.9', query = '' } = {},
   ) {
-    const asking: Asking = {
+    const asking: RequestCredentials = {
       request: { headers } as IncomingMessage,
       query: new URLSearchParams(query),
       remoteIp: from,
     };
     const proven = await this.#authenticator.authenticate(asking, realm);
-    if (!(proven instanceof Unproven)) return proven.principal ?? `nobody, by ${proven.proof}`;
+    if (!(proven instanceof AuthenticationFailure)) return proven.principal ?? `nobody, by ${proven.proof}`;
     const { rejection, headers: told } = proven;
     return `${rejection.code}: ${told['WWW-Authenticate'] ?? `Retry-After ${told['Retry-After']}`}`;
   }

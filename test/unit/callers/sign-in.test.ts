@@ -5,9 +5,9 @@ import { printWebUi } from '../../../src/cli/show/print-web-ui.js';
 import { OperatorClient } from '../../../src/client/operator-client.js';
 import { RequestAuthenticator } from '../../../src/daemon/http/callers/request-authenticator.js';
 import type { Accounts } from '../../../src/daemon/master/accounts/accounts.js';
-import { Browsers, cookieOf } from '../../../src/daemon/master/callers/browsers.js';
+import { BrowserSessions, sessionCookie } from '../../../src/daemon/master/callers/browsers.js';
 import { addSignInRoutes } from '../../../src/daemon/master/http/sign-in.js';
-import { Guesses } from '../../../src/http/guesses.js';
+import { LoginRateLimiter } from '../../../src/http/guesses.js';
 import { createHostGuard } from '../../../src/http/host-guard.js';
 import { Router } from '../../../src/http/router.js';
 import { HttpServer } from '../../../src/http/server.js';
@@ -60,8 +60,8 @@ class FakeAccounts implements Accounts {
 let nowMs = 0;
 const clock = { now: () => ({ monotonicMs: nowMs, unixMs: nowMs }) };
 const accounts = new FakeAccounts();
-const browsers = new Browsers(() => accounts);
-const guesses = new Guesses();
+const browsers = new BrowserSessions(() => accounts);
+const guesses = new LoginRateLimiter();
 const router = new Router(['master']);
 addSignInRoutes(router, {
   clock,
@@ -114,7 +114,7 @@ describe('signing in', () => {
     ]);
     // Without TLS; with it:
     expect(headers.get('set-cookie')).toBe('mesoctl=ann-cookie; Path=/; HttpOnly; SameSite=Strict');
-    expect(cookieOf('x', true)).toBe('__Host-mesoctl=x; Path=/; Secure; HttpOnly; SameSite=Strict');
+    expect(sessionCookie('x', true)).toBe('__Host-mesoctl=x; Path=/; Secure; HttpOnly; SameSite=Strict');
     expect(headers.get('cache-control')).toBe('no-store');
   });
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { type Answer, AnswerReader } from '../../../src/client/answer-reader.js';
+import { type ParsedResponse, HttpResponseReader } from '../../../src/client/answer-reader.js';
 
 const ACCEPTED = 'HTTP/1.1 202 Accepted\r\nContent-Length: 0\r\n\r\n';
 const CHUNKED = 'HTTP/1.1 400 Bad Request\r\nTransfer-Encoding: chunked\r\n\r\n';
@@ -21,8 +21,8 @@ it('reads the same answers however their bytes are cut', () => {
   const sizes = fc.array(fc.integer({ min: 1, max: 200 }), { minLength: 1 });
   fc.assert(
     fc.property(fc.array(fc.constantFrom(...ANSWERS), { maxLength: 30, size: 'max' }), sizes, (sent, cuts) => {
-      const read: Answer[] = [];
-      const reader = new AnswerReader((answer) => read.push(answer));
+      const read: ParsedResponse[] = [];
+      const reader = new HttpResponseReader((answer) => read.push(answer));
       const bytes = Buffer.from(sent.map(([text]) => text).join(''));
       for (let at = 0, cut = 0; at < bytes.length; cut++) {
         const end = at + (cuts[cut % cuts.length] ?? 1);
@@ -35,5 +35,5 @@ it('reads the same answers however their bytes are cut', () => {
 });
 
 it('says that bytes are no answer', () => {
-  expect(new AnswerReader(() => undefined).push(Buffer.from(`${ACCEPTED}hello\r\n\r\n`))).toBeInstanceOf(Error);
+  expect(new HttpResponseReader(() => undefined).push(Buffer.from(`${ACCEPTED}hello\r\n\r\n`))).toBeInstanceOf(Error);
 });

@@ -1,7 +1,7 @@
 /** Calls that follow each other over one connection, against a server that answers byte by byte as told. */
 import { createServer, type Server, type Socket } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
-import { CallPipe, type PipedAnswer } from '../../../src/client/call-pipe.js';
+import { CallPipeline, type PipelinedResponse } from '../../../src/client/call-pipe.js';
 import { until } from '../../harness/process.mjs';
 
 const ACCEPTED = 'HTTP/1.1 202 Accepted\r\nContent-Length: 0\r\n\r\n';
@@ -46,7 +46,7 @@ afterEach(() => {
 async function pipeTo(server: WordServer, responseTimeoutMs = 20_000) {
   const port = await server.listen();
   const state = { isClosed: false, silences: 0 };
-  const pipe = new CallPipe({
+  const pipe = new CallPipeline({
     address: { host: '127.0.0.1', port },
     connectTimeoutMs: 20_000,
     responseTimeoutMs,
@@ -62,8 +62,8 @@ async function pipeTo(server: WordServer, responseTimeoutMs = 20_000) {
   return { pipe, send, state };
 }
 
-const statusOf = (answer: PipedAnswer) => answer.status;
-const outcomeOf = (call: Promise<PipedAnswer>) =>
+const statusOf = (answer: PipelinedResponse) => answer.status;
+const outcomeOf = (call: Promise<PipelinedResponse>) =>
   call.then(statusOf, (error: { maybeSeen?: boolean }) => (error.maybeSeen === true ? 'maybe seen' : 'unseen'));
 
 describe('CallPipe', () => {

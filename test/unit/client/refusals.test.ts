@@ -1,13 +1,13 @@
 /** What is said of a 403 that gives no reason. */
 import { expect, it } from 'vitest';
-import { errorOfAnswer } from '../../../src/client/response-error.js';
+import { errorOfBufferedResponse } from '../../../src/client/response-error.js';
 
 const answer = (text: string) => ({ status: 403, address: { host: 'm1', port: 5050 }, text });
 
 it('a refusal without a reason leads to who one is there', () => {
-  expect(errorOfAnswer(answer('403 Forbidden.'), 'KILL_TASK')).toMatchObject({
+  expect(errorOfBufferedResponse(answer('403 Forbidden.'), 'KILL_TASK')).toMatchObject({
     code: 'NOT_ALLOWED',
     suggestions: ['mesoctl whoami'],
   });
-  expect(errorOfAnswer(answer('that takes level admin'), 'ADD_MEMBER').suggestions).toEqual([]);
+  expect(errorOfBufferedResponse(answer('that takes level admin'), 'ADD_MEMBER').suggestions).toEqual([]);
 });

@@ -1,7 +1,7 @@
 /** Tickets that a master refuses before their time, as after a clock step or the rotation of the CA. */
 import { expect, onTestFinished, test } from 'vitest';
 import { OperatorClient } from '../../../src/client/operator-client.js';
-import { RenewedAccess } from '../../../src/client/renewed-access.js';
+import { AutoRenewingAccess } from '../../../src/client/renewed-access.js';
 import { SchedulerClient } from '../../../src/client/scheduler-client.js';
 import { FakeMaster, openStream, subscribedRecord } from './fake-master.js';
 
@@ -14,7 +14,7 @@ async function start() {
     response.write(subscribedRecord());
   });
   onTestFinished(() => master.close());
-  const access = new RenewedAccess(undefined, async () => ({
+  const access = new AutoRenewingAccess(undefined, async () => ({
     authorization: String(++tickets.issued),
     expiresAt: Date.now() / 1000 + 300,
   }));

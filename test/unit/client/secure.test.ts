@@ -8,7 +8,7 @@ import { AgentClient } from '../../../src/client/agent-client.js';
 import { OperatorClient } from '../../../src/client/operator-client.js';
 import { SchedulerClient } from '../../../src/client/scheduler-client.js';
 import { createHttpServer } from '../../../src/net/listen.js';
-import type { Authority } from '../../../src/security/certificates/certificate.js';
+import type { CertificateAuthority } from '../../../src/security/certificates/certificate.js';
 import type { NodeRole } from '../../../src/security/identity.js';
 import { type IdentityOptions, newAuthority, ringOf } from '../../harness/identities.js';
 import { subscribedRecord } from './fake-master.js';
@@ -23,7 +23,7 @@ interface Node {
   readonly shown: (string | undefined)[];
 }
 
-async function startNode(authority: Authority, role: NodeRole, options: IdentityOptions = {}): Promise<Node> {
+async function startNode(authority: CertificateAuthority, role: NodeRole, options: IdentityOptions = {}): Promise<Node> {
   const shown: (string | undefined)[] = [];
   const server: Server = createHttpServer(
     {},
@@ -50,7 +50,7 @@ async function startNode(authority: Authority, role: NodeRole, options: Identity
   return { address: `127.0.0.1:${(server.address() as AddressInfo).port}`, shown };
 }
 
-function accessTo(authority: Authority) {
+function accessTo(authority: CertificateAuthority) {
   return { authorities: [authority.certificate], authorization: () => bearer('mct_a.1') };
 }
 

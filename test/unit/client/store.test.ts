@@ -3,7 +3,7 @@ import type { ServerResponse } from 'node:http';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { systemClock } from '../../../src/base/system/clock.js';
-import { takeLease } from '../../../src/client/lease.js';
+import { acquireLease } from '../../../src/client/lease.js';
 import { Store } from '../../../src/client/store.js';
 import { encodeProtobuf } from '../../../src/wire/codec.js';
 import * as api from '../../../src/wire/gen/mesoctl-api.js';
@@ -64,7 +64,7 @@ describe('a lease', () => {
   function take(answers: (call: api.Call) => Promise<api.Response>) {
     const client = { callExtension: answers };
     const waiting: string[] = [];
-    const lease = takeLease({ client, clock: systemClock, namespace: 'n' }, 'l', {
+    const lease = acquireLease({ client, clock: systemClock, namespace: 'n' }, 'l', {
       holder: 'h',
       ttlMs: 5_000,
       value: 'v',

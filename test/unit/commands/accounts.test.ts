@@ -6,7 +6,7 @@ import {
   type CreateTokenOptions,
   createToken,
   deleteTokens,
-  idOf,
+  parseTokenId,
   listTokens,
 } from '../../../src/cli/account/tokens.js';
 import {
@@ -18,7 +18,7 @@ import {
   type UserSettings,
 } from '../../../src/cli/account/users.js';
 import { whoAmI } from '../../../src/cli/account/whoami.js';
-import { revokeNode, rotateAuthority, showSecurity } from '../../../src/cli/security/cluster-nodes.js';
+import { revokeNode, rotateClusterCa, showSecurity } from '../../../src/cli/security/cluster-nodes.js';
 import type { Call, Response } from '../../../src/wire/gen/mesoctl-api.js';
 import type { Token, User } from '../../../src/wire/gen/mesoctl-security.js';
 import { schemaErrors } from '../../harness/schemas.js';
@@ -192,7 +192,7 @@ describe('tokens', () => {
     const { calls, session } = setUp(answers);
     await deleteTokens([SECRET, 'a1b2c3d4e5'], session);
     expect(calls.map(({ delete_token }) => delete_token?.id)).toEqual(['a1b2c3d4e5', 'a1b2c3d4e5']);
-    expect(() => idOf('hunter2')).toThrow(/^that is no token/);
+    expect(() => parseTokenId('hunter2')).toThrow(/^that is no token/);
   });
 });
 
@@ -240,23 +240,23 @@ describe('security', () => {
 
   it('waits until all connected nodes know a new authority', async () => {
     const done = setUp({ ROTATE_AUTHORITY: { nodes }, LIST_NODES: { nodes } });
-    await rotateAuthority({ wait: true, finish: false }, done.session);
+    await rotateClusterCa({ wait: true, finish: false }, done.session);
     expect(done.console.stderr).toContain('All connected nodes know it.');
     expect(done.console.stderr).toContain('After --finish people log in again');
     const led = { ...nodes, authorities: [{ ...authority, vouched: true }] };
     const vouched = setUp({ ROTATE_AUTHORITY: { nodes: led }, LIST_NODES: { nodes: led } });
-    await rotateAuthority({ wait: true, finish: false }, vouched.session);
+    await rotateClusterCa({ wait: true, finish: false }, vouched.session);
     expect(vouched.console.stderr).toContain('Clients go on');
     const late = { ...nodes, nodes: [{ ...node, authority: 'old' }] };
     const stuck = setUp({ ROTATE_AUTHORITY: { nodes }, LIST_NODES: { nodes: late } });
     await expect(
-      rotateAuthority({ wait: true, finish: false }, { ...stuck.session, timeoutMs: 0.5 }),
+      rotateClusterCa({ wait: true, finish: false }, { ...stuck.session, timeoutMs: 0.5 }),
     ).rejects.toThrow();
   });
 
   it('says where the authority so far is not to be trusted', async () => {
     const { calls, session } = setUp({ ROTATE_AUTHORITY: { nodes } });
-    await rotateAuthority({ wait: false, finish: false, distrust: true }, session);
+    await rotateClusterCa({ wait: false, finish: false, distrust: true }, session);
     expect(calls).toEqual([{ type: 'ROTATE_AUTHORITY', rotate_authority: { distrust: true } }]);
   });
 

@@ -1,10 +1,10 @@
 /** What `app set` sends, which instance `app exec` takes, and what `app import` says of users. */
 import { describe, expect, test } from 'vitest';
-import { type AppEditInput, parseEdit } from '../../../src/cli/app/app-edit.js';
+import { type AppEditInput, parseAppEdit } from '../../../src/cli/app/app-edit.js';
 import { differenceText } from '../../../src/cli/app/describe-change.js';
 import { chooseInstance } from '../../../src/cli/app/exec-app.js';
-import { findDefinitions } from '../../../src/cli/import/found-definitions.js';
-import { planOf } from '../../../src/cli/import/import-plan.js';
+import { extractDefinitions } from '../../../src/cli/import/found-definitions.js';
+import { planImport } from '../../../src/cli/import/import-plan.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { readApp } from '../../../src/services/spec/read-app.js';
 import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
@@ -31,7 +31,7 @@ describe('app set', () => {
     },
   });
   const set = (input: Partial<AppEditInput>, spec = web) =>
-    specOf(parseEdit({ words: [], ...input }, { OWN: 'mine' })(spec), spec);
+    specOf(parseAppEdit({ words: [], ...input }, { OWN: 'mine' })(spec), spec);
 
   test.each<[Partial<AppEditInput>, string]>([
     [{ image: 'web:2' }, 'image web:1 -> web:2'],
@@ -87,8 +87,8 @@ describe('app exec', () => {
 
 describe('app import', () => {
   const notesOf = (document: object, defaultUser = 'nobody') =>
-    findDefinitions(document, 'there').flatMap(
-      (found) => planOf(found, { apps: [], groups: [], jobs: [], defaultUser, nowMs: 0 }).notes,
+    extractDefinitions(document, 'there').flatMap(
+      (found) => planImport(found, { apps: [], groups: [], jobs: [], defaultUser, nowMs: 0 }).notes,
     );
   const appWith = (container: object, more = {}) => ({ apps: [{ id: '/web', cmd: 'true', container, ...more }] });
   const docker = { image: 'nginx' };
@@ -118,8 +118,8 @@ describe('app import', () => {
   test('a schedule that never comes keeps only its own job out', () => {
     const job = (id: string, cron: string) => ({ id, run: { cmd: 'true' }, schedules: [{ id: 'a', cron }] });
     const here = { apps: [], groups: [], jobs: [], defaultUser: 'root', nowMs: 0 };
-    const found = findDefinitions([job('never', '0 0 31 2 *'), job('daily', '0 0 * * *')], 'there');
-    expect(found.map((one) => planOf(one, here))).toMatchObject([
+    const found = extractDefinitions([job('never', '0 0 31 2 *'), job('daily', '0 0 * * *')], 'there');
+    expect(found.map((one) => planImport(one, here))).toMatchObject([
       { fate: 'impossible', text: 'schedules.0.cron: "0 0 31 2 *" never comes' },
       { fate: 'new' },
     ]);

@@ -1,17 +1,17 @@
 import { expect, it } from 'vitest';
 import { explainVolumes } from '../../../src/cli/app/app-volumes.js';
 import { describeApp } from '../../../src/cli/app/show-app.js';
-import type { SeenReservation } from '../../../src/services/core/view.js';
+import type { ReservationStatus } from '../../../src/services/core/view.js';
 import type { AppReport } from '../../../src/services/http/reports.js';
 import { appRow } from '../../../src/views/facts/app-rows.js';
-import { appChangeWords } from '../../../src/views/facts/change-words.js';
+import { appChangePrompt } from '../../../src/views/facts/change-words.js';
 import { residentSpec } from '../../sim/services/resident-world.js';
 
 const ID = 'db.instance-7f3a0000-1';
 const VERSION = '2026-01-02T10:00:00.000Z';
 const wait = { count: 1, since: 0, delayLeftMs: 0, offers: { processed: 0, unused: 0, rejects: [] } };
 
-function reportOf(reservation: Partial<SeenReservation>, more: Partial<AppReport> = {}): AppReport {
+function reportOf(reservation: Partial<ReservationStatus>, more: Partial<AppReport> = {}): AppReport {
   const place = { agentId: 'S1', host: 'node-1', values: {}, ports: [], launchedAt: 0 };
   const instance = {
     id: ID,
@@ -67,7 +67,7 @@ it('says why volumes could not be made', () => {
 });
 
 it('warns of the data before an app is deleted in top or in a browser', () => {
-  expect(appChangeWords(appRow(reportOf({})), { action: 'delete' }).about).toContain(
+  expect(appChangePrompt(appRow(reportOf({})), { action: 'delete' }).about).toContain(
     'All data in its persistent volumes',
   );
 });

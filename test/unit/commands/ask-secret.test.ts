@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { askSecret } from '../../../src/cli/account/ask-secret.js';
+import { promptSecret } from '../../../src/cli/account/ask-secret.js';
 import { FakeConsole } from './support/fake-console.js';
 
 it('keys are hidden before the question invites to type a secret', async () => {
@@ -9,10 +9,10 @@ it('keys are hidden before the question invites to type a secret', async () => {
       order.push('hidden');
       return super.readSecret();
     }
-    override writeTalk(text: string): void {
+    override writeStderr(text: string): void {
       order.push(text);
     }
   }
-  expect(await askSecret('Token: ', new Terminal({ canAsk: true, answers: ['mct_a.b'] }))).toBe('mct_a.b');
+  expect(await promptSecret('Token: ', new Terminal({ canAsk: true, answers: ['mct_a.b'] }))).toBe('mct_a.b');
   expect(order).toEqual(['hidden', 'Token: ', '\n']);
 });

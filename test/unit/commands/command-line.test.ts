@@ -5,14 +5,14 @@ import { MesoError } from '../../../src/base/error.js';
 import {
   moveLeadingFlags,
   normalizeFlagSpelling,
-  plainDashes,
+  normalizeDashes,
   wantsDebug,
   wantsJson,
 } from '../../../src/cli/arguments.js';
-import { timeoutFrom } from '../../../src/cli/client-flags.js';
+import { parseTimeoutFlag } from '../../../src/cli/client-flags.js';
 import { CommandFailure } from '../../../src/cli/command-failure.js';
-import { mastersFrom } from '../../../src/cli/context/choose-cluster.js';
-import { findFailure, formatFailure, formatFailureJson } from '../../../src/cli/failure.js';
+import { resolveMasterAddresses } from '../../../src/cli/context/choose-cluster.js';
+import { toFailureReport, formatFailure, formatFailureJson } from '../../../src/cli/failure.js';
 import { formatTable } from '../../../src/cli/table.js';
 import { createTerminalLogger } from '../../../src/cli/terminal-logger.js';
 
@@ -36,8 +36,8 @@ describe('arguments', () => {
 
   it('knows dashes that a text processor joined', () => {
     const typed = ['task', 'launch', '—cpus', '1', '–d', '–mem=64', '—', 'echo', '—x'];
-    expect(plainDashes(typed)).toEqual(['task', 'launch', '--cpus', '1', '-d', '--mem=64', '--', 'echo', '—x']);
-    expect(plainDashes(['a–b', '— x', '--', '—'])).toEqual(['a–b', '— x', '--', '—']);
+    expect(normalizeDashes(typed)).toEqual(['task', 'launch', '--cpus', '1', '-d', '--mem=64', '--', 'echo', '—x']);
+    expect(normalizeDashes(['a–b', '— x', '--', '—'])).toEqual(['a–b', '— x', '--', '—']);
   });
 
   it('takes the spellings of Mesos', () => {
@@ -74,22 +74,22 @@ describe('arguments', () => {
   });
 
   it('finds masters: flag, environment, default', () => {
-    expect(mastersFrom('a,b:1', { MESOCTL_MASTER: 'c' })).toEqual([
+    expect(resolveMasterAddresses('a,b:1', { MESOCTL_MASTER: 'c' })).toEqual([
       { host: 'a', port: 5050 },
       { host: 'b', port: 1 },
     ]);
-    expect(mastersFrom(undefined, { MESOCTL_MASTER: 'c' })).toEqual([{ host: 'c', port: 5050 }]);
-    expect(mastersFrom(undefined, { MESOCTL_MASTER: '"c:1"\r' })).toEqual([{ host: 'c', port: 1 }]);
-    expect(mastersFrom(undefined, { MESOCTL_MASTER: '' })).toEqual([{ host: '127.0.0.1', port: 5050 }]);
-    expect(() => mastersFrom(undefined, { MESOCTL_MASTER: 'a b' })).toThrow('MESOCTL_MASTER');
-    expect(timeoutFrom('1.5s')).toBe(1500);
-    expect(() => timeoutFrom('5')).toThrow('--timeout');
+    expect(resolveMasterAddresses(undefined, { MESOCTL_MASTER: 'c' })).toEqual([{ host: 'c', port: 5050 }]);
+    expect(resolveMasterAddresses(undefined, { MESOCTL_MASTER: '"c:1"\r' })).toEqual([{ host: 'c', port: 1 }]);
+    expect(resolveMasterAddresses(undefined, { MESOCTL_MASTER: '' })).toEqual([{ host: '127.0.0.1', port: 5050 }]);
+    expect(() => resolveMasterAddresses(undefined, { MESOCTL_MASTER: 'a b' })).toThrow('MESOCTL_MASTER');
+    expect(parseTimeoutFlag('1.5s')).toBe(1500);
+    expect(() => parseTimeoutFlag('5')).toThrow('--timeout');
   });
 });
 
 describe('failures', () => {
   const shown = (thrown: unknown, debug = false) => {
-    const failure = findFailure(thrown);
+    const failure = toFailureReport(thrown);
     if (failure === undefined) throw new Error('no failure');
     return formatFailure(failure, { debug });
   };
@@ -106,19 +106,19 @@ describe('failures', () => {
   });
 
   it('carry a status of their own where they have one', () => {
-    expect(findFailure(new CommandFailure('TASK_FAILED', 'x', 137))).toMatchObject({
+    expect(toFailureReport(new CommandFailure('TASK_FAILED', 'x', 137))).toMatchObject({
       code: 'TASK_FAILED',
       exitStatus: 137,
     });
   });
 
   it('of the command line are usage errors', () => {
-    expect(findFailure(new Errors.CLIError('Nonexistent flag: --x'))).toMatchObject({
+    expect(toFailureReport(new Errors.CLIError('Nonexistent flag: --x'))).toMatchObject({
       code: 'USAGE',
       exitStatus: 2,
       message: 'nonexistent flag: --x',
     });
-    expect(findFailure(new Errors.CLIError('Run help', { exit: 127 }))).toMatchObject({ code: 'USAGE', exitStatus: 2 });
+    expect(toFailureReport(new Errors.CLIError('Run help', { exit: 127 }))).toMatchObject({ code: 'USAGE', exitStatus: 2 });
   });
 
   it('that are ours say so, with the stack only on demand', () => {
@@ -129,11 +129,11 @@ describe('failures', () => {
   });
 
   it('are nothing when a command just ends', () => {
-    expect(findFailure(new Errors.ExitError(3))).toBeUndefined();
+    expect(toFailureReport(new Errors.ExitError(3))).toBeUndefined();
   });
 
   it('are one JSON object on one line', () => {
-    const failure = findFailure(new MesoError('NO_FIT', 'too\nbig', { details: { n: 5n }, suggestions: ['less'] }));
+    const failure = toFailureReport(new MesoError('NO_FIT', 'too\nbig', { details: { n: 5n }, suggestions: ['less'] }));
     if (failure === undefined) throw new Error('no failure');
     const text = formatFailureJson(failure);
     expect(text.split('\n')).toHaveLength(2);

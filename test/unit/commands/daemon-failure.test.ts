@@ -1,8 +1,8 @@
 /** What a service manager hears of a daemon that cannot start. */
 import { describe, expect, it } from 'vitest';
 import { MesoError, type MesoErrorCode } from '../../../src/base/error.js';
-import { withDaemonStatus } from '../../../src/cli/daemon-failure.js';
-import { findFailure } from '../../../src/cli/failure.js';
+import { withDaemonExitStatus } from '../../../src/cli/daemon-failure.js';
+import { toFailureReport } from '../../../src/cli/failure.js';
 
 describe('exit status of a daemon', () => {
   it.each<[MesoErrorCode, number]>([
@@ -17,7 +17,7 @@ describe('exit status of a daemon', () => {
     ['BAD_INPUT', 2],
   ])('%s: %d', async (code, status) => {
     const error = new MesoError(code, 'no', { suggestions: ['this'], details: { a: 1 } });
-    const thrown: unknown = await withDaemonStatus(() => Promise.reject(error)).catch((reason: unknown) => reason);
-    expect(findFailure(thrown)).toMatchObject({ code, message: 'no', exitStatus: status, suggestions: ['this'] });
+    const thrown: unknown = await withDaemonExitStatus(() => Promise.reject(error)).catch((reason: unknown) => reason);
+    expect(toFailureReport(thrown)).toMatchObject({ code, message: 'no', exitStatus: status, suggestions: ['this'] });
   });
 });

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { parseFaults } from '../../../src/cli/dev/fault-plan.js';
 import { runFaults } from '../../../src/cli/dev/run-faults.js';
-import { checkLocal } from '../../../src/cli/dev/run-local.js';
+import { validateLocalCommand } from '../../../src/cli/dev/run-local.js';
 import type { DevFaults } from '../../../src/daemon/dev/dev-faults.js';
 
 const TASK = { words: ['true'], cpus: '0.1', mem: '256', disk: '0', env: ['A=b'], role: '*' };
@@ -49,10 +49,10 @@ describe('planned faults', () => {
 
 describe('a local command', () => {
   it('is needed, and is no task', () => {
-    expect(() => checkLocal(undefined)).toThrow(/nothing to run/);
-    expect(() => checkLocal({ ...TASK, mem: '1G', health: { tcp: '80' } })).toThrow(
+    expect(() => validateLocalCommand(undefined)).toThrow(/nothing to run/);
+    expect(() => validateLocalCommand({ ...TASK, mem: '1G', health: { tcp: '80' } })).toThrow(
       /^--mem, --health-\*: only for tasks/,
     );
-    expect(() => checkLocal({ ...TASK, health: { tcp: undefined } })).not.toThrow();
+    expect(() => validateLocalCommand({ ...TASK, health: { tcp: undefined } })).not.toThrow();
   });
 });

@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import {
   AGENT_REFERENCE,
   FRAMEWORK_REFERENCE,
-  findOne,
-  nearest,
+  resolveReference,
+  closestName,
   type ReferenceKind,
   TASK_REFERENCE,
 } from '../../../src/cli/cluster/find-one.js';
@@ -26,7 +26,7 @@ const unreachable = { state: 'TASK_UNREACHABLE', place: 'UNREACHABLE' } as const
 const ended = (id: string, launched_at: number) =>
   taskOf(id, { state: 'TASK_KILLED', place: 'COMPLETED', launched_at });
 const find = (of: ReferenceKind, reference: string, frameworkId?: string) =>
-  findOne(cluster, of, reference, { signal, frameworkId });
+  resolveReference(cluster, of, reference, { signal, frameworkId });
 
 describe('findOne', () => {
   it.each(['web.7f3a', 'web.7', '7f3a'])('knows a task by %s', async (reference) => {
@@ -60,7 +60,7 @@ describe('findOne', () => {
     ['the one that can be reached', [taskOf('web.1'), taskOf('web.2', unreachable)], 'web.1'],
     ['the newest when none is alive', [ended('web.1', 10), ended('web.3', 30), ended('web.2', 20)], 'web.3'],
   ])('takes a name for %s', async (_what, tasks, expected) => {
-    const found = await findOne(new FakeCluster({ tasks }), TASK_REFERENCE, 'web', { signal });
+    const found = await resolveReference(new FakeCluster({ tasks }), TASK_REFERENCE, 'web', { signal });
     expect(found.task?.task_id.value).toBe(expected);
   });
 
@@ -70,7 +70,7 @@ describe('findOne', () => {
     ['a part of an id is no name', [taskOf('web.1'), ended('web.2', 20)], 'web.'],
   ])('guesses nothing: %s', async (_what, tasks, reference) => {
     await expect(
-      findOne(new FakeCluster({ tasks }), TASK_REFERENCE, reference, { signal, isCareful: true }),
+      resolveReference(new FakeCluster({ tasks }), TASK_REFERENCE, reference, { signal, isCareful: true }),
     ).rejects.toMatchObject({
       code: 'AMBIGUOUS',
     });
@@ -81,11 +81,11 @@ describe('findOne', () => {
       agents: [agentOf(1, { hostname: 'node' }), agentOf(2, { hostname: 'node', state: 'UNREACHABLE' })],
       frameworks: [frameworkOf(1, { name: 'shop', state: 'COMPLETED' }), frameworkOf(2, { name: 'shop' })],
     });
-    const agent = await findOne(changed, AGENT_REFERENCE, 'node', { signal });
+    const agent = await resolveReference(changed, AGENT_REFERENCE, 'node', { signal });
     expect(agent.agent?.agent_id.value).toBe(`${PREFIX}-S1`);
-    const framework = await findOne(changed, FRAMEWORK_REFERENCE, 'shop', { signal });
+    const framework = await resolveReference(changed, FRAMEWORK_REFERENCE, 'shop', { signal });
     expect(framework.framework?.framework_id.value).toBe(`${PREFIX}-0002`);
-    await expect(findOne(changed, AGENT_REFERENCE, 'node', { signal, isCareful: true })).rejects.toMatchObject({
+    await expect(resolveReference(changed, AGENT_REFERENCE, 'node', { signal, isCareful: true })).rejects.toMatchObject({
       code: 'AMBIGUOUS',
     });
   });
@@ -112,7 +112,7 @@ describe('findOne', () => {
   it('says that the task may be on an agent that has not returned to a new leader', async () => {
     const client = { find: () => Promise.resolve({ total: 0, matches: [], awaited_agents: 3 }) };
     await expect(
-      findOne(client, TASK_REFERENCE, 'web', { signal: new AbortController().signal }),
+      resolveReference(client, TASK_REFERENCE, 'web', { signal: new AbortController().signal }),
     ).rejects.toMatchObject({
       code: 'NOT_FOUND',
       message: 'no task "web". 3 agents have not returned to the new leader yet: it may be there.',
@@ -121,9 +121,9 @@ describe('findOne', () => {
   });
 
   it('nearest takes one mistake in three letters, two at most', () => {
-    expect(nearest('wbe', ['web'])).toBeUndefined();
-    expect(nearest('nod-17', ['node-71', 'node-17', undefined])).toBe('node-17');
-    expect(nearest('ab', ['ac', 'cd'])).toBe('ac');
-    expect(nearest('abcdefghijkl', ['abcdefghixyz'])).toBeUndefined();
+    expect(closestName('wbe', ['web'])).toBeUndefined();
+    expect(closestName('nod-17', ['node-71', 'node-17', undefined])).toBe('node-17');
+    expect(closestName('ab', ['ac', 'cd'])).toBe('ac');
+    expect(closestName('abcdefghijkl', ['abcdefghixyz'])).toBeUndefined();
   });
 });

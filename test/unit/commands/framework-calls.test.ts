@@ -1,6 +1,6 @@
 /** What `framework show --calls` says: text that fits, JSON by its schema, and a word for masters that are older. */
 import { describe, expect, it } from 'vitest';
-import { callsOf, describeFrameworkCalls } from '../../../src/cli/show/framework-calls.js';
+import { fetchFrameworkCalls, describeFrameworkCalls } from '../../../src/cli/show/framework-calls.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import { schemaErrors } from '../../harness/schemas.js';
 import { FakeCluster, frameworkOf, PREFIX } from './support/fake-cluster.js';
@@ -74,7 +74,7 @@ describe('framework show --calls', () => {
 
   it('names the version of a master that is too old', async () => {
     const context = { session: { client: new FakeCluster() }, signal: new AbortController().signal };
-    await expect(callsOf({ value: 'f' }, context as never)).rejects.toMatchObject({
+    await expect(fetchFrameworkCalls({ value: 'f' }, context as never)).rejects.toMatchObject({
       code: 'PROTOCOL',
       message: expect.stringMatching(/^the master is mesoctl 0\.9\.1 with extension API 2: it does not remember calls/),
     });

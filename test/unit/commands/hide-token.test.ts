@@ -1,20 +1,20 @@
 import { expect, it } from 'vitest';
-import { withoutToken } from '../../../src/cli/hide-token.js';
+import { redactSecretArgs } from '../../../src/cli/hide-token.js';
 
 it('leaves out a join token in both spellings, and nothing else', () => {
   const args = ['node', 'run.js', 'agent', 'join', 'm1:5050', '--port', '0'];
-  expect(withoutToken([...args, '--token', 'mcj_a.b.c', '--ip', '10.0.0.2'])?.slice(args.length)).toEqual([
+  expect(redactSecretArgs([...args, '--token', 'mcj_a.b.c', '--ip', '10.0.0.2'])?.slice(args.length)).toEqual([
     '--token',
     '...',
     '--ip',
     '10.0.0.2',
   ]);
-  expect(withoutToken([...args, '--token=mcj_a.b.c'])).toEqual([...args, '--token=...']);
-  expect(withoutToken([...args, '--token-file', 'join.token'])).toBeUndefined();
+  expect(redactSecretArgs([...args, '--token=mcj_a.b.c'])).toEqual([...args, '--token=...']);
+  expect(redactSecretArgs([...args, '--token-file', 'join.token'])).toBeUndefined();
 });
 
 it('leaves out who ZooKeeper is told that we are', () => {
-  expect(withoutToken(['--zk', 'zk://ann:p@ss@zk1:2181/mesos'])).toEqual(['--zk', 'zk://...@zk1:2181/mesos']);
-  expect(withoutToken(['--zk=zk://ann:pass@zk1/mesos'])).toEqual(['--zk=zk://...@zk1/mesos']);
-  expect(withoutToken(['--zk', 'zk://zk1:2181/mesos'])).toBeUndefined();
+  expect(redactSecretArgs(['--zk', 'zk://ann:p@ss@zk1:2181/mesos'])).toEqual(['--zk', 'zk://...@zk1:2181/mesos']);
+  expect(redactSecretArgs(['--zk=zk://ann:pass@zk1/mesos'])).toEqual(['--zk=zk://...@zk1/mesos']);
+  expect(redactSecretArgs(['--zk', 'zk://zk1:2181/mesos'])).toBeUndefined();
 });

@@ -1,6 +1,6 @@
 /** What `job schedule` changes of a job that is there. */
 import { expect, test } from 'vitest';
-import { type JobInput, runWith } from '../../../src/cli/job/job-request.js';
+import { type JobInput, updateJobRunSpec } from '../../../src/cli/job/job-request.js';
 import type { JobSpec } from '../../../src/services/jobs/job-spec.js';
 import { readJob } from '../../../src/services/spec/read-job.js';
 import { writeJob } from '../../../src/services/spec/write-job.js';
@@ -20,7 +20,7 @@ const before = readJob({
 }) as JobSpec;
 
 function after(input: Partial<JobInput>) {
-  const run = runWith(writeJob(before).run as Record<string, unknown>, { words: [], env: [], role: '*', ...input }, {});
+  const run = updateJobRunSpec(writeJob(before).run as Record<string, unknown>, { words: [], env: [], role: '*', ...input }, {});
   return (readJob(JSON.parse(JSON.stringify({ id: 'report', run }))) as JobSpec).run;
 }
 

@@ -5,7 +5,7 @@ import { withinTimeout } from '../../../src/cli/cluster/session.js';
 import { confirm } from '../../../src/cli/confirm.js';
 import { teardownFramework } from '../../../src/cli/framework/teardown-framework.js';
 import { killTasks } from '../../../src/cli/task/kill-tasks.js';
-import { TaskEnds } from '../../../src/cli/task/task-ends.js';
+import { TaskTerminationTracker } from '../../../src/cli/task/task-ends.js';
 import { pause } from '../../../src/client/back-off.js';
 import { agentOf, FakeCluster, frameworkOf, INFO, PREFIX, taskOf } from './support/fake-cluster.js';
 import { FakeConsole, type FakeConsoleOptions } from './support/fake-console.js';
@@ -248,7 +248,7 @@ describe('TaskEnds', () => {
   const end = { type: 'SNAPSHOT_END', time: 1 } as const;
 
   it('notices ends in changes, snapshots, and by absence, each once', () => {
-    const ends = new TaskEnds(['a', 'b', 'c', 'd'].map((id) => taskOf(id)));
+    const ends = new TaskTerminationTracker(['a', 'b', 'c', 'd'].map((id) => taskOf(id)));
     const told = [
       subscribed,
       snapshot(taskOf('a'), taskOf('b', { state: 'TASK_FAILED' }), taskOf('d'), taskOf('other')),
@@ -261,7 +261,7 @@ describe('TaskEnds', () => {
   });
 
   it('a task that a new master knows has not ended', () => {
-    const ends = new TaskEnds([taskOf('a')]);
+    const ends = new TaskTerminationTracker([taskOf('a')]);
     for (const event of [subscribed, snapshot(taskOf('a')), end, subscribed, snapshot(taskOf('a')), end])
       expect(ends.take(event)).toEqual([]);
   });

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { reachCluster, refreshContext } from '../../../src/cli/context/reach-cluster.js';
+import { resolveClusterAccess, refreshContext } from '../../../src/cli/context/reach-cluster.js';
 import { formatAddress } from '../../../src/net/address.js';
 import { encodeProtobuf } from '../../../src/wire/codec.js';
 import { Response } from '../../../src/wire/gen/mesoctl-api.js';
@@ -57,12 +57,12 @@ function configure(master: string): void {
 }
 
 async function finishCommand(): Promise<void> {
-  const cluster = await reachCluster({}, env);
+  const cluster = await resolveClusterAccess({}, env);
   await refreshContext(cluster, cluster.masters[0], env);
 }
 
 async function mastersOf(flags: { readonly master?: string } = {}): Promise<readonly string[]> {
-  return (await reachCluster(flags, env)).masters.map(formatAddress);
+  return (await resolveClusterAccess(flags, env)).masters.map(formatAddress);
 }
 
 test('commands try the learned masters after the configured one, unless --master names one', async () => {

@@ -3,16 +3,16 @@ import { describe, expect, it } from 'vitest';
 import { loadModel } from '../../../src/cli/cluster/load-model.js';
 import { AGENTS, OFFERS, TASKS } from '../../../src/cli/cluster/nouns.js';
 import { listOptionsOf } from '../../../src/cli/list/list-options.js';
-import { ListPicture } from '../../../src/cli/list/list-picture.js';
+import { LiveListRenderer } from '../../../src/cli/list/list-picture.js';
 import { ListTable } from '../../../src/cli/list/list-table.js';
 import { printList } from '../../../src/cli/list/print-list.js';
-import { contextOf, emptyText, footerOf } from '../../../src/cli/list/rows.js';
-import { ChangeLines } from '../../../src/cli/list/watch-lines.js';
-import { outputFormOf } from '../../../src/cli/output-form.js';
+import { listRowContext, emptyListMessage, footerOf } from '../../../src/cli/list/rows.js';
+import { ListChangeFormatter } from '../../../src/cli/list/watch-lines.js';
+import { outputFormatOf } from '../../../src/cli/output-form.js';
 import { columnsOf } from '../../../src/views/facts/index.js';
 import type { TaskRow } from '../../../src/views/facts/rows.js';
 import { createClusterModel } from '../../../src/views/model/cluster-model.js';
-import { widthOf } from '../../../src/views/text/width.js';
+import { displayWidth } from '../../../src/views/text/width.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import { agentOf, FakeCluster, type FakeThings, frameworkOf, INFO, PREFIX, taskOf } from './support/fake-cluster.js';
 import { FakeConsole, type FakeConsoleOptions } from './support/fake-console.js';
@@ -89,7 +89,7 @@ describe('list', () => {
   it('says so in a picture that is painted over, too', async () => {
     const client = new FakeCluster({ agents: [agentOf(1, { state: 'RECOVERED' })] });
     const session = { client, console: new FakeConsole(), timeoutMs: 5000, nowMs: () => NOW_MS };
-    const picture = new ListPicture(TASKS, listOptionsOf(FLAGS, 'tasks'), false);
+    const picture = new LiveListRenderer(TASKS, listOptionsOf(FLAGS, 'tasks'), false);
     picture.show(await loadModel(session, TASKS.kinds, 'tasks'));
     expect(picture.frame({ columns: 100, rows: 10 }, NOW_MS).slice(1)).toEqual([
       'No tasks.',
@@ -149,7 +149,7 @@ describe('options of lists', () => {
       column: 'launched',
       descending: true,
     });
-    expect(outputFormOf({ json: true, output: 'json' })).toBe('json');
+    expect(outputFormatOf({ json: true, output: 'json' })).toBe('json');
   });
 
   it('a filter that cannot be understood is refused', async () => {
@@ -161,7 +161,7 @@ describe('options of lists', () => {
       '200 of 98,311, by mem, descending; --limit 0 for all',
     );
     expect(footerOf(3, 3, { column: 'problem', descending: false })).toBeUndefined();
-    expect(emptyText(OFFERS, '')).toBe('No offers.');
+    expect(emptyListMessage(OFFERS, '')).toBe('No offers.');
   });
 });
 
@@ -176,7 +176,7 @@ describe('tables', () => {
   });
   const rows = [row('service-checkout-production-with-a-very-long-name-7f3a'), row('x')];
   const options = { ...listOptionsOf(FLAGS, 'tasks') };
-  const context = contextOf(TASKS, rows, options, 1100);
+  const context = listRowContext(TASKS, rows, options, 1100);
   const lines = (available: number | undefined) => {
     const columns = columnsOf('tasks').filter(({ isWide }) => isWide !== true);
     const table = new ListTable(rows, context, { columns, available, color: false });
@@ -184,7 +184,7 @@ describe('tables', () => {
   };
 
   it.each([40, 60, 72, 80, 100, 132])('fit %d columns', (available) => {
-    for (const line of lines(available)) expect(widthOf(line)).toBeLessThanOrEqual(available);
+    for (const line of lines(available)) expect(displayWidth(line)).toBeLessThanOrEqual(available);
   });
 
   it('keep ids whole in their last part, states and numbers whole', () => {
@@ -212,7 +212,7 @@ describe('tables', () => {
       frameworkName: '',
       hostname: '',
     }));
-    const { shortId } = contextOf(OFFERS, offers, listOptionsOf(FLAGS, 'offers'), 0);
+    const { shortId } = listRowContext(OFFERS, offers, listOptionsOf(FLAGS, 'offers'), 0);
     expect(ids.map(shortId)).toEqual(['f0ca-O1', '1234-O1']);
   });
 });
@@ -229,7 +229,7 @@ describe('change lines', () => {
   ];
   const play = (flags: object, events: readonly api.Event[]) => {
     const model = createClusterModel();
-    const changes = new ChangeLines(
+    const changes = new ListChangeFormatter(
       TASKS,
       listOptionsOf({ ...FLAGS, ...flags }, 'tasks'),
       (value) => `${JSON.stringify(value)}\n`,

@@ -9,12 +9,12 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { type LoginOptions, logIn } from '../../../src/cli/account/login.js';
 import { logOut } from '../../../src/cli/account/logout.js';
-import { reachCluster } from '../../../src/cli/context/reach-cluster.js';
-import { renewAuthorities } from '../../../src/cli/context/renew-authorities.js';
+import { resolveClusterAccess } from '../../../src/cli/context/reach-cluster.js';
+import { refreshSavedCas } from '../../../src/cli/context/renew-authorities.js';
 import { OperatorClient } from '../../../src/client/operator-client.js';
 import { KeyRing } from '../../../src/net/key-ring.js';
 import { createHttpServer } from '../../../src/net/listen.js';
-import { type Authority, vouch } from '../../../src/security/certificates/certificate.js';
+import { type CertificateAuthority, crossSign } from '../../../src/security/certificates/certificate.js';
 import { certificatesIn } from '../../../src/security/certificates/pem.js';
 import { decodeProtobuf, encodeProtobuf } from '../../../src/wire/codec.js';
 import { Call, Response } from '../../../src/wire/gen/mesoctl-api.js';
@@ -47,7 +47,7 @@ interface Master {
   readonly shown: string[];
 }
 
-async function startMaster(authority: Authority, keys = ringOf(authority, 'master')): Promise<Master> {
+async function startMaster(authority: CertificateAuthority, keys = ringOf(authority, 'master')): Promise<Master> {
   const seen: string[] = [];
   const shown = [authority.certificate];
   const server = createHttpServer(
@@ -98,7 +98,7 @@ describe('login', () => {
     expect(statSync(token).mode & 0o777).toBe(0o600);
     // Commands find it by the context in use, by its name, and by the address of the master.
     for (const flags of [{}, { context: 'prod' }, { master: master.address }]) {
-      const { access } = await reachCluster(flags, env);
+      const { access } = await resolveClusterAccess(flags, env);
       expect(access?.authorization?.()).toBe(`Bearer ${TOKEN}`);
       expect(access?.authorities).toHaveLength(1);
     }
@@ -109,7 +109,7 @@ describe('login', () => {
     await logIn(options({ masters: address }), env, new FakeConsole({ canAsk: true, answers: ['y', TOKEN] }));
     const settings = join(home, 'mesoctl/config.yaml');
     writeFileSync(settings, `\ufeff${readFileSync(settings, 'utf8')}`, 'utf16le');
-    const { access } = await reachCluster({ master: address }, env);
+    const { access } = await resolveClusterAccess({ master: address }, env);
     expect(access?.authorization?.()).toBe(`Bearer ${TOKEN}`);
   });
 
@@ -149,7 +149,7 @@ describe('login', () => {
     });
     const joining = new FakeConsole({ canAsk: true, answers: ['y', 'mcj_a1b2c3d4e5.s.p'] });
     await expect(logIn(options({ masters: master.address }), env, joining)).rejects.toThrow('lets machines join');
-    expect((await reachCluster({}, env)).context).toBeUndefined();
+    expect((await resolveClusterAccess({}, env)).context).toBeUndefined();
   });
 
   it('asks again when a cluster has another authority', async () => {
@@ -162,7 +162,7 @@ describe('login', () => {
     const second = await startMaster(newAuthority());
     const config = join(home, 'mesoctl/config.yaml');
     writeFileSync(config, readFileSync(config, 'utf8').replace(first.address, second.address));
-    const { access, masters } = await reachCluster({}, env);
+    const { access, masters } = await resolveClusterAccess({}, env);
     const client = new OperatorClient({ access, masters });
     await expect(client.getAgents()).rejects.toMatchObject({ code: 'TLS_UNKNOWN_CA' });
     client.close();
@@ -176,15 +176,15 @@ describe('login', () => {
     const console = new FakeConsole({ canAsk: true, answers: ['y', TOKEN] });
     await logIn(options({ masters: master.address, context: 'prod' }), env, console);
     const use = async () => {
-      const cluster = await reachCluster({}, env);
+      const cluster = await resolveClusterAccess({}, env);
       const client = new OperatorClient(cluster);
       await client.callExtension({ type: 'WHOAMI' });
       client.close();
-      await renewAuthorities(cluster, cluster.masters[0], env);
+      await refreshSavedCas(cluster, cluster.masters[0], env);
       return certificatesIn(readFileSync(join(home, 'mesoctl/prod.pem'), 'utf8'));
     };
     expect(await use()).toEqual([old.certificate]);
-    keys.replace({ ...identityOf(next, 'master'), vouchers: [vouch(old, next.certificate, Date.now())] });
+    keys.replace({ ...identityOf(next, 'master'), vouchers: [crossSign(old, next.certificate, Date.now())] });
     master.shown[0] = next.certificate;
     expect(await use()).toEqual([next.certificate]);
     const asked = master.seen.length;
@@ -194,7 +194,7 @@ describe('login', () => {
 
   it('goes by the SHA-256 of an authority that vouches for the one of today, and keeps that one', async () => {
     const [old, next] = [newAuthority(), newAuthority()];
-    const vouchers = [vouch(old, next.certificate, Date.now())];
+    const vouchers = [crossSign(old, next.certificate, Date.now())];
     const master = await startMaster(next, new KeyRing({ ...identityOf(next, 'master'), vouchers }));
     writeFileSync(join(home, 'token'), TOKEN);
     // As masters answer who want to know of former ones.
@@ -213,8 +213,8 @@ describe('login', () => {
     const master = await startMaster(newAuthority());
     const console = new FakeConsole({ canAsk: true, answers: ['y', TOKEN] });
     await logIn(options({ masters: master.address, context: 'prod' }), env, console);
-    const cluster = await reachCluster({}, env);
-    const look = () => renewAuthorities(cluster, cluster.masters[0], env);
+    const cluster = await resolveClusterAccess({}, env);
+    const look = () => refreshSavedCas(cluster, cluster.masters[0], env);
     const ca = join(home, 'mesoctl/prod.pem');
     master.shown.push(newAuthority().certificate);
     await look();
@@ -241,7 +241,7 @@ it('logout leaves a token to another context that has it', async () => {
   const fields = `{masters: ['${master.address}'], ca: prod.pem, token_file: prod.token}`;
   writeFileSync(join(home, 'mesoctl/config.yaml'), `contexts:\n  prod: ${fields}\n  careful: ${fields}\n`);
   const logOutOf = async (name: string) => {
-    const { access, context, masters } = await reachCluster({ context: name }, env);
+    const { access, context, masters } = await resolveClusterAccess({ context: name }, env);
     const client = new OperatorClient({ access, masters });
     const said = new FakeConsole();
     const session = { client, console: said, context, timeoutMs: 5_000, nowMs: Date.now };
@@ -252,7 +252,7 @@ it('logout leaves a token to another context that has it', async () => {
   master.seen.splice(0);
   expect(await logOutOf('careful')).toContain('The token still counts: prod uses it as well.');
   expect(master.seen).toEqual([]);
-  expect((await reachCluster({ context: 'prod' }, env)).access?.authorization?.()).toBe(`Bearer ${TOKEN}`);
+  expect((await resolveClusterAccess({ context: 'prod' }, env)).access?.authorization?.()).toBe(`Bearer ${TOKEN}`);
   expect(await logOutOf('prod')).toBe('');
   expect(master.seen).toHaveLength(1);
   expect(existsSync(join(home, 'mesoctl/prod.token'))).toBe(false);
@@ -262,10 +262,10 @@ it('a token that everybody on this machine may read counts, and a warning says s
   const master = await startMaster(newAuthority());
   const console = new FakeConsole({ canAsk: true, answers: ['y', TOKEN] });
   await logIn(options({ masters: master.address }), env, console);
-  expect((await reachCluster({}, env)).warning).toBeUndefined();
+  expect((await resolveClusterAccess({}, env)).warning).toBeUndefined();
   const path = join(home, 'scripts.token');
   writeFileSync(path, TOKEN, { mode: 0o644 });
-  const { access, warning } = await reachCluster({}, { ...env, MESOCTL_TOKEN_FILE: path });
+  const { access, warning } = await resolveClusterAccess({}, { ...env, MESOCTL_TOKEN_FILE: path });
   expect(access?.authorization?.()).toBe(`Bearer ${TOKEN}`);
   expect(warning).toContain(`chmod 600 ${path}`);
 });
@@ -277,13 +277,13 @@ it('logout takes the token back and forgets it, but not the authority', async ()
     env,
     new FakeConsole({ canAsk: true, answers: ['y', TOKEN] }),
   );
-  const { access, context, masters } = await reachCluster({}, env);
+  const { access, context, masters } = await resolveClusterAccess({}, env);
   const client = new OperatorClient({ access, masters });
   const console = new FakeConsole();
   await logOut({ client, console, context, timeoutMs: 5_000, nowMs: Date.now }, access?.authorization?.(), env);
   client.close();
   expect(console.stdout).toBe('Logged out of prod\n');
-  const after = await reachCluster({}, env);
+  const after = await resolveClusterAccess({}, env);
   expect(after.access?.authorities).toHaveLength(1);
   expect(after.access?.authorization).toBeUndefined();
 });

@@ -1,6 +1,6 @@
 /** What is said of a SQLite that cannot be loaded, by the words of Node and of the loader. */
 import { expect, it } from 'vitest';
-import { explainSqlite } from '../../../src/cli/machine-needs.js';
+import { explainSqliteLoadError } from '../../../src/cli/machine-needs.js';
 
 const FILE = '/opt/mesoctl/linux-x64.node';
 const NOEXEC = `${FILE}: failed to map segment from shared object`;
@@ -8,7 +8,7 @@ const OTHER_NODE = `The module '${FILE}'\nwas compiled against a different Node.
 const lacking = (version: string) => `/lib64/libc.so.6: version \`${version}' not found (required by ${FILE})`;
 
 function explain(message: string, isOneFile = false): string {
-  return explainSqlite(Object.assign(new Error(message), { code: 'ERR_DLOPEN_FAILED' }), { isOneFile }).join(' | ');
+  return explainSqliteLoadError(Object.assign(new Error(message), { code: 'ERR_DLOPEN_FAILED' }), { isOneFile }).join(' | ');
 }
 
 it.each([

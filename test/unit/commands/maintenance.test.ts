@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { isRejection } from '../../../src/base/rejection.js';
 import { type ChangeMaintenanceOptions, changeMaintenance } from '../../../src/cli/maintenance/change-maintenance.js';
-import { parseMoment } from '../../../src/cli/maintenance/moment.js';
+import { parseTimeExpression } from '../../../src/cli/maintenance/moment.js';
 import { scheduleChange } from '../../../src/cli/maintenance/run-maintenance.js';
 import { printMaintenance } from '../../../src/cli/maintenance/show-maintenance.js';
 import type * as allocator from '../../../src/wire/gen/allocator.js';
@@ -263,7 +263,7 @@ describe('times', () => {
     ['2026-12-01T14:00:00Z', Date.UTC(2026, 11, 1, 14)],
     ['2026-12-01 14:00 +01:30', Date.UTC(2026, 11, 1, 12, 30)],
   ])('%s', (text, expected) => {
-    expect(parseMoment(text, noon)).toBe(expected);
+    expect(parseTimeExpression(text, noon)).toBe(expected);
   });
 
   it.each([
@@ -279,7 +279,7 @@ describe('times', () => {
     '9999-12-31',
     'in 99999999weeks',
   ])('"%s" is none', (text) => {
-    expect(isRejection(parseMoment(text, noon))).toBe(true);
+    expect(isRejection(parseTimeExpression(text, noon))).toBe(true);
   });
 
   it('make a window that is not over', () => {

@@ -4,10 +4,10 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { JsonParts } from '../../../src/cli/migrate/json-parts.js';
-import { matchFlags } from '../../../src/cli/migrate/match-flags.js';
+import { StreamingJsonParser } from '../../../src/cli/migrate/json-parts.js';
+import { translateMesosFlags } from '../../../src/cli/migrate/match-flags.js';
 import { runMigrateCheck } from '../../../src/cli/migrate/run-migrate-check.js';
-import { masterLines, matchMasterFlags } from '../../../src/cli/migrate/start-lines.js';
+import { masterStartCommands, translateMasterFlags } from '../../../src/cli/migrate/start-lines.js';
 import { AGENT_FLAGS } from '../../../src/daemon/config/agent-flags.js';
 import { type FlagTable, mesosNameOf } from '../../../src/daemon/config/flag.js';
 import { loadAgentConfig, loadMasterConfig } from '../../../src/daemon/config/load-config.js';
@@ -111,7 +111,7 @@ describe('a document in parts', () => {
 
   it.each([1, 2, 3, 7, 1000])('is the same in pieces of %i bytes', (size) => {
     const tasks: unknown[] = [];
-    const parts = new JsonParts({ 'frameworks.tasks': (one) => tasks.push(one), 'frameworks.dropped': undefined });
+    const parts = new StreamingJsonParser({ 'frameworks.tasks': (one) => tasks.push(one), 'frameworks.dropped': undefined });
     for (let at = 0; at < text.length; at += size) parts.write(text.subarray(at, at + size));
     expect(parts.end()).toEqual({
       ...document,
@@ -121,7 +121,7 @@ describe('a document in parts', () => {
   });
 
   it.each([1, 40, text.length - 1])('that ends after %i bytes is refused', (size) => {
-    const parts = new JsonParts({ 'frameworks.tasks': undefined });
+    const parts = new StreamingJsonParser({ 'frameworks.tasks': undefined });
     parts.write(text.subarray(0, size));
     expect(() => parts.end()).toThrow(SyntaxError);
   });
@@ -163,8 +163,8 @@ describe('flags of Mesos', () => {
   });
 
   it('are not worth a word while they are as Mesos has them', () => {
-    expect(matchFlags(MASTER_FLAGS, MASTER_DEFAULTS as Record<string, string>)).toEqual([]);
-    expect(matchFlags(AGENT_FLAGS, AGENT_DEFAULTS as Record<string, string>)).toEqual([]);
+    expect(translateMesosFlags(MASTER_FLAGS, MASTER_DEFAULTS as Record<string, string>)).toEqual([]);
+    expect(translateMesosFlags(AGENT_FLAGS, AGENT_DEFAULTS as Record<string, string>)).toEqual([]);
   });
 
   it.each([
@@ -173,12 +173,12 @@ describe('flags of Mesos', () => {
     ['cgroups/mem,cgroups/net_cls', [], 'not here: cgroups/net_cls'],
     ['posix/cpu,posix/mem', [], 'here tasks are held to the memory that they asked for'],
   ])('--isolation=%s', (isolation, words, remark) => {
-    const [matched] = matchFlags(AGENT_FLAGS, { isolation });
+    const [matched] = translateMesosFlags(AGENT_FLAGS, { isolation });
     expect([matched?.words ?? [], matched?.remark]).toEqual([words, remark]);
   });
 
   it('that name directories get one beside the old one', () => {
-    const words = matchFlags(AGENT_FLAGS, { work_dir: '/data/mesos/', docker_store_dir: '/tmp/mesos/store/docker' });
+    const words = translateMesosFlags(AGENT_FLAGS, { work_dir: '/data/mesos/', docker_store_dir: '/tmp/mesos/store/docker' });
     expect(words.map((flag) => flag.words)).toEqual([['--work-dir', '/data/mesos-mesoctl']]);
   });
 
@@ -192,7 +192,7 @@ describe('flags of Mesos', () => {
     ['image_gc_config', 'image_disk_headroom: 0.2', []],
     ['modules', 'libraries {\n  modules { parameters { key: "k" value: "hunter2" } }\n}', []],
   ])('are read as Mesos shows them: %s', (name, value, words) => {
-    const [matched] = matchFlags(AGENT_FLAGS, { [name]: value });
+    const [matched] = translateMesosFlags(AGENT_FLAGS, { [name]: value });
     expect(matched?.words).toEqual(words);
     expect(JSON.stringify(matched)).not.toContain('hunter2');
     expect(matched?.isLost).toBe(name === 'modules');
@@ -203,7 +203,7 @@ describe('flags of Mesos', () => {
     ['{"PATH": "/bin", "PGPASS": "x"}', false],
     ['{"PATH": "http://ann:x@lan/"}', false],
   ])('that hold variables are passed on if they are harmless: %s', (value, isPassedOn) => {
-    const [matched] = matchFlags(AGENT_FLAGS, { executor_environment_variables: value });
+    const [matched] = translateMesosFlags(AGENT_FLAGS, { executor_environment_variables: value });
     expect(matched?.words).toEqual(isPassedOn ? ['--executor-environment-variables', value] : []);
   });
 
@@ -212,15 +212,15 @@ describe('flags of Mesos', () => {
     ['file:///etc/mesos/zk', ['--zk', 'file:///etc/mesos/zk']],
     ['zk://ann:x@zk1:2181/mesos', []],
   ])('that name a ZooKeeper are passed on, unless with a password: %s', (zk, words) => {
-    expect(matchFlags(MASTER_FLAGS, { zk, zk_session_timeout: '20secs' })).toMatchObject([
+    expect(translateMesosFlags(MASTER_FLAGS, { zk, zk_session_timeout: '20secs' })).toMatchObject([
       { words, isLost: false },
       { words: ['--zk-session-timeout', '20secs'] },
     ]);
-    expect(matchFlags(AGENT_FLAGS, { zk_session_timeout: '20secs' })).toEqual([]);
+    expect(translateMesosFlags(AGENT_FLAGS, { zk_session_timeout: '20secs' })).toEqual([]);
   });
 
   it('that are unknown are told of, and count as lost', () => {
-    expect(matchFlags(MASTER_FLAGS, { new_flag: 'x' })).toMatchObject([{ isLost: true, words: [] }]);
+    expect(translateMesosFlags(MASTER_FLAGS, { new_flag: 'x' })).toMatchObject([{ isLost: true, words: [] }]);
   });
 });
 
@@ -349,7 +349,7 @@ describe('the answer', () => {
     const lines = console.stdout.replaceAll(/\u001b\[[\d;]*m/g, '').split('\n');
     expect(lines.filter((line) => line.length > 80 && !line.startsWith('  mesoctl '))).toEqual([]);
     const addresses = ['m1', '10.0.0.2', 'm3'].map((host) => ({ host, port: 5050 }));
-    const lines3 = masterLines({ addresses, flags: matchMasterFlags({ port: '5050', cluster: 'lab' }), weights: '' });
+    const lines3 = masterStartCommands({ addresses, flags: translateMasterFlags({ port: '5050', cluster: 'lab' }), weights: '' });
     const peers = '--peers m1=m1:5060,m2=10.0.0.2:5060,m3=m3:5060';
     expect(lines3.map(({ command }) => command)).toEqual([
       `mesoctl master start --name m1 ${peers} --ip 0.0.0.0 --insecure --cluster lab`,

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
-import { wordFilter, wordTeller } from '../../../src/cli/events/print-events.js';
+import { wordFilter, createEventFormatter } from '../../../src/cli/events/print-events.js';
 import { Progress } from '../../../src/cli/progress.js';
 import { describeAgent } from '../../../src/cli/show/show-agent.js';
 import { describeFramework } from '../../../src/cli/show/show-framework.js';
@@ -12,7 +12,7 @@ import { describeTask } from '../../../src/cli/show/show-task.js';
 import { lastLines } from '../../../src/cli/task/last-lines.js';
 import { showLogs } from '../../../src/cli/task/task-logs.js';
 import { createClusterModel } from '../../../src/views/model/cluster-model.js';
-import { fetchText } from '../../../src/wire/download-progress.js';
+import { formatDownloadProgress } from '../../../src/wire/download-progress.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { withIgnoredFields } from '../../../src/wire/ignored-fields.js';
@@ -64,11 +64,11 @@ describe('task show', () => {
 
   it('tells what its agent is fetching for it', () => {
     const fetch = { framework_id: 'f', task_id: 't', container_id: 'c', uri: 'http://h/x', files_done: 1, files: 2 };
-    const fetching = fetchText({ ...fetch, bytes: 12 * 1024 ** 2, total_bytes: 300 * 1024 ** 2 });
+    const fetching = formatDownloadProgress({ ...fetch, bytes: 12 * 1024 ** 2, total_bytes: 300 * 1024 ** 2 });
     expect(describeTask({ ...match, fetching }, NOW).text()).toContain(
       'FETCHING   http://h/x, 12M of 300M (4%), file 2 of 2\n',
     );
-    expect(fetchText({ ...fetch, files_done: 0, files: 1, bytes: 10 })).toBe('http://h/x, 10B');
+    expect(formatDownloadProgress({ ...fetch, files_done: 0, files: 1, bytes: 10 })).toBe('http://h/x, 10B');
     expect(describeTask({ ...match, fetching }, NOW).record()).toMatchObject({ fetching });
   });
 
@@ -329,21 +329,21 @@ describe('events', () => {
 
   it('are told in words, all of them however many there are', () => {
     const many = Array.from({ length: 2000 }, (_, i) => taskOf(`t.${i}`));
-    expect(wordTeller(options, false)(tasks(...many), model)).toHaveLength(2000);
+    expect(createEventFormatter(options, false)(tasks(...many), model)).toHaveLength(2000);
     const failed = taskOf('x', { state: 'TASK_FAILED', message: 'Command exited with status 3' });
-    expect(words(wordTeller(options, false)(tasks(failed), model))).toEqual(['! task x FAILED, exit 3  node-1']);
+    expect(words(createEventFormatter(options, false)(tasks(failed), model))).toEqual(['! task x FAILED, exit 3  node-1']);
   });
 
   it('of offers are for who names their kind', () => {
     const event = { type: 'OFFERS_MADE' as const, time: NOW, offers_made: [made] } satisfies api.Event;
-    expect(wordTeller(options, false)(event, model)).toEqual([]);
-    expect(wordTeller({ ...options, kinds: ['offer'] }, false)(event, model)).toHaveLength(1);
-    expect(wordTeller({ ...options, kinds: ['task'] }, false)(event, model)).toEqual([]);
+    expect(createEventFormatter(options, false)(event, model)).toEqual([]);
+    expect(createEventFormatter({ ...options, kinds: ['offer'] }, false)(event, model)).toHaveLength(1);
+    expect(createEventFormatter({ ...options, kinds: ['task'] }, false)(event, model)).toEqual([]);
   });
 
   it('can be chosen by words, dated, coloured', () => {
     const lost = taskOf('y', { state: 'TASK_LOST' });
-    const teller = wordTeller({ ...options, form: 'wide', filter: 'task !x' }, true);
+    const teller = createEventFormatter({ ...options, form: 'wide', filter: 'task !x' }, true);
     const [line, ...others] = teller(tasks(taskOf('x'), lost), model);
     expect(line).toMatch(/^1970-01-01 \d\d:18:20 [+-]\d\d:\d\d /);
     expect(line).toContain('\u001b[1;31m! task y LOST');

@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest';
 import { sh } from '../../../src/base/text/shell-word.js';
 import type { Interfaces } from '../../../src/cli/oclif.js';
 import { unknownCommand } from '../../../src/cli/unknown-command.js';
-import { translateUsualNames } from '../../../src/cli/usual-names.js';
+import { expandAliases } from '../../../src/cli/usual-names.js';
 import { adminCommand } from '../../../src/daemon/config/work-dir.js';
 import { projectRoot } from '../../harness/process.mjs';
 import { findUnquotedCommands } from '../../harness/suggested-commands.js';
@@ -59,7 +59,7 @@ describe('unknown commands', () => {
     ['describe app web', 'app show web'],
     ['job ls', 'job list'],
   ])('%s runs %s', (typed, ours) => {
-    expect(translateUsualNames(typed.split(' '))).toEqual(ours.split(' '));
+    expect(expandAliases(typed.split(' '))).toEqual(ours.split(' '));
   });
 
   test.each([

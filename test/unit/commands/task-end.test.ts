@@ -1,6 +1,6 @@
 /** The end of a task that somebody waits for, while masters come and go. */
 import { describe, expect, it } from 'vitest';
-import { endOf } from '../../../src/cli/task/task-end.js';
+import { waitForTermination } from '../../../src/cli/task/task-end.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import { taskOf } from './support/fake-cluster.js';
 import { FakeConsole } from './support/fake-console.js';
@@ -18,7 +18,7 @@ function waitWith(snapshots: readonly (readonly api.Task[])[], answers: readonly
     },
     find: () => Promise.resolve({ total: 0, ...found.shift() }),
   };
-  return endOf(task, { client, console: new FakeConsole() }, new AbortController().signal);
+  return waitForTermination(task, { client, console: new FakeConsole() }, new AbortController().signal);
 }
 
 describe('the end of a task', () => {

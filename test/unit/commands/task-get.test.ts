@@ -18,8 +18,8 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { copyFile } from '../../../src/cli/sandbox/copy-file.js';
-import { localName, planCopies } from '../../../src/cli/sandbox/plan-copies.js';
-import { lookAt, parseSandboxPath } from '../../../src/cli/sandbox/sandbox-entry.js';
+import { safeLocalName, planCopies } from '../../../src/cli/sandbox/plan-copies.js';
+import { listOrStat, parseSandboxPath } from '../../../src/cli/sandbox/sandbox-entry.js';
 import { saveFile } from '../../../src/cli/sandbox/save-file.js';
 import { AgentClient } from '../../../src/client/agent-client.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
@@ -99,10 +99,10 @@ describe('what is copied', () => {
         ['ok', FILE],
       ],
     });
-    expect(await lookAt(place, 'dangling')).toMatchObject({ path: 'dangling', kind: 'link' });
-    expect(await lookAt(place, '')).toHaveLength(2);
-    await expect(lookAt(place, 'no')).rejects.toMatchObject({ code: 'NOT_FOUND' });
-    await expect(lookAt(place, 'ok/no')).rejects.toMatchObject({ code: 'NOT_FOUND' });
+    expect(await listOrStat(place, 'dangling')).toMatchObject({ path: 'dangling', kind: 'link' });
+    expect(await listOrStat(place, '')).toHaveLength(2);
+    await expect(listOrStat(place, 'no')).rejects.toMatchObject({ code: 'NOT_FOUND' });
+    await expect(listOrStat(place, 'ok/no')).rejects.toMatchObject({ code: 'NOT_FOUND' });
   });
 
   it('has names of its own where two become one', async () => {
@@ -117,8 +117,8 @@ describe('what is copied', () => {
       leftOut: ['a\t: another file has its name here'],
     });
     const names = ['', '.', '..', 'a/b', '\u202Egnp.exe', 'a\\b:c.'];
-    expect(names.map((name) => localName(name))).toEqual(['_', '_', '_', 'a_b', '_gnp.exe', 'a\\b:c.']);
-    const onWindows = ['..\\..\\x', 'C:x', '.. ', 'nul', 'COM1.txt', 'console'].map((name) => localName(name, 'win32'));
+    expect(names.map((name) => safeLocalName(name))).toEqual(['_', '_', '_', 'a_b', '_gnp.exe', 'a\\b:c.']);
+    const onWindows = ['..\\..\\x', 'C:x', '.. ', 'nul', 'COM1.txt', 'console'].map((name) => safeLocalName(name, 'win32'));
     expect(onWindows).toEqual(['.._.._x', 'C_x', '.._', '_nul', '_COM1.txt', 'console']);
   });
 });

@@ -3,7 +3,7 @@
 import { Readable } from 'node:stream';
 import { afterEach, describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
-import type { Session } from '../../../src/cli/cluster/session.js';
+import type { ClusterSession } from '../../../src/cli/cluster/session.js';
 import { expandReferences, type Reference } from '../../../src/cli/references.js';
 import { type KillOptions, killTasks } from '../../../src/cli/task/kill-tasks.js';
 import { OperatorClient } from '../../../src/client/operator-client.js';
@@ -91,7 +91,7 @@ async function clusterOf(
 function kill(client: OperatorClient, options: Partial<KillOptions>) {
   const printed: string[] = [];
   const stderr: string[] = [];
-  const session: Session = {
+  const session: ClusterSession = {
     client,
     timeoutMs: 20_000,
     nowMs: () => 1_000,
@@ -105,7 +105,7 @@ function kill(client: OperatorClient, options: Partial<KillOptions>) {
       print: async (data) => void printed.push(String(data)),
       say: (line) => void stderr.push(line),
       hint: () => undefined,
-      writeTalk: () => undefined,
+      writeStderr: () => undefined,
       readLine: async () => undefined,
     },
   };

@@ -1,6 +1,6 @@
 /** `task resize` against a master of a few lines: what is asked for, and what is said of the answer. */
 import { afterEach, describe, expect, it } from 'vitest';
-import type { Session } from '../../../src/cli/cluster/session.js';
+import type { ClusterSession } from '../../../src/cli/cluster/session.js';
 import { type ResizeOptions, resizeTask, runResize } from '../../../src/cli/task/resize-task.js';
 import { OperatorClient } from '../../../src/client/operator-client.js';
 import { encodeProtobuf } from '../../../src/wire/codec.js';
@@ -39,7 +39,7 @@ async function resize(options: Partial<ResizeOptions>, refusal?: string) {
   closers.push(() => client.close());
   const printed: string[] = [];
   const console = { print: async (data: string | Uint8Array) => void printed.push(String(data)), say: () => undefined };
-  const session = { client, console, timeoutMs: 20_000, nowMs: () => 1_000 } as unknown as Session;
+  const session = { client, console, timeoutMs: 20_000, nowMs: () => 1_000 } as unknown as ClusterSession;
   const all = { cpus: undefined, mem_mb: undefined, framework: undefined, json: false, 'dry-run': false, ...options };
   await resizeTask('web.7f3a', all, session);
   return { calls, printed: printed.join('') };

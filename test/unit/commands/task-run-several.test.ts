@@ -7,7 +7,7 @@ import { exitStatusOfAll } from '../../../src/cli/launch/report-result.js';
 import { launchOf } from '../../../src/cli/launch/requested-launch.js';
 import { parseTaskRequest, type TaskRequestInput } from '../../../src/cli/launch/task-request.js';
 import { TaskRun, type TaskRunOptions, type TaskRunResult } from '../../../src/cli/launch/task-run.js';
-import { parseWrittenLaunch } from '../../../src/cli/launch/written-launch.js';
+import { parseLaunchFile } from '../../../src/cli/launch/written-launch.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import type * as scheduler from '../../../src/wire/gen/scheduler.js';
 import type { FakeMaster } from '../client/fake-master.js';
@@ -113,7 +113,7 @@ describe('several tasks', () => {
       for (const id of ids) send(update(id, state));
       if (state === 'TASK_DROPPED') for (const id of ids) send(update(id, state));
     });
-    const launch = parseWrittenLaunch(text, { file: 'f', role: '*', userName: 'me' });
+    const launch = parseLaunchFile(text, { file: 'f', role: '*', userName: 'me' });
     expect(kindsOf(await runOn(master, { launch }).run)).toEqual(['ended', 'ended']);
     expect(launched).toEqual([
       ['a', 'b'],

@@ -1,7 +1,7 @@
 /** `task launch --runtime`: what is sent for containers that a Docker engine or LXC makes. */
 import { describe, expect, it } from 'vitest';
 import { containerOf, publishedPortsOf } from '../../../src/cli/launch/container-request.js';
-import { chooseOffer, wishOf } from '../../../src/cli/launch/runtime-agents.js';
+import { chooseOffer, requiredCapabilitiesOf } from '../../../src/cli/launch/runtime-agents.js';
 import { parseTaskRequest, type TaskRequestInput } from '../../../src/cli/launch/task-request.js';
 
 const DEFAULTS = { words: [], cpus: '0.1', mem: '256', disk: '0', env: [], role: '*', image: 'shop/web:1.9' };
@@ -125,7 +125,7 @@ it('gets time to end, a whole system more', () => {
 });
 
 it('agents are asked for what not all of them have', () => {
-  const wish = (input: Partial<TaskRequestInput>) => wishOf(request(input));
+  const wish = (input: Partial<TaskRequestInput>) => requiredCapabilitiesOf(request(input));
   expect(wish({})).toBeUndefined();
   expect(wish({ networks: ['host'] })).toBeUndefined();
   expect(wish({ networks: ['web', 'db'] })).toEqual({ runtime: undefined, networks: ['web', 'db'] });

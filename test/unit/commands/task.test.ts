@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { containerOf } from '../../../src/cli/launch/container-request.js';
 import { describeAgents, describePorts, describeWhy } from '../../../src/cli/launch/no-fit.js';
-import { describePlaces, exitStatusOfAll } from '../../../src/cli/launch/report-result.js';
-import { idWordOf, parseTaskRequest, type TaskRequestInput } from '../../../src/cli/launch/task-request.js';
+import { describePlacements, exitStatusOfAll } from '../../../src/cli/launch/report-result.js';
+import { taskIdPrefixOf, parseTaskRequest, type TaskRequestInput } from '../../../src/cli/launch/task-request.js';
 import type { TaskRunResult } from '../../../src/cli/launch/task-run.js';
 import { outcomeOf } from '../../../src/cli/task/task-outcome.js';
 import { shareOfMachine } from '../../../src/daemon/dev/divide-machine.js';
@@ -171,7 +171,7 @@ describe('what is asked for', () => {
     ['web.7', 'web.7'],
   ])('takes any name, and makes an id that can be a directory: %s', (name, word) => {
     expect(request({ name }).name).toBe(name);
-    expect(idWordOf(name)).toBe(word);
+    expect(taskIdPrefixOf(name)).toBe(word);
   });
 
   it.each([
@@ -315,6 +315,6 @@ describe('a cluster on one machine', () => {
 it('a task that was left running is found by what its agent speaks', () => {
   const agent = { host: '10.0.0.4', port: 5051 };
   const place = { taskId: 'web', frameworkId: 'f', agentId: 'a', hostname: 'n1', agent, sandbox: '/' };
-  expect(describePlaces([place], true)).toContain('web runs on n1 (https://10.0.0.4:5051)');
-  expect(describePlaces([place, place], false)).toContain('web runs on n1 (http://10.0.0.4:5051)');
+  expect(describePlacements([place], true)).toContain('web runs on n1 (https://10.0.0.4:5051)');
+  expect(describePlacements([place, place], false)).toContain('web runs on n1 (http://10.0.0.4:5051)');
 });

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { MesoError } from '../../../src/base/error.js';
 import { openConsole } from '../../../src/cli/console.js';
-import { findFailure, formatFailure, formatFailureJson } from '../../../src/cli/failure.js';
+import { toFailureReport, formatFailure, formatFailureJson } from '../../../src/cli/failure.js';
 import { formatDocument } from '../../../src/cli/output-form.js';
 import { colorText, mapBetweenColors } from '../../../src/cli/severity-color.js';
 import { createTerminalLogger } from '../../../src/cli/terminal-logger.js';
@@ -33,8 +33,8 @@ test.each(['json', 'yaml'] as const)('%s on a terminal is escaped, and parses to
 test('messages, prompts, errors and log lines are escaped', () => {
   const { console, written } = consoleOn(true);
   console.say(HOSTILE);
-  console.writeTalk(HOSTILE);
-  const failure = findFailure(new MesoError('REFUSED', HOSTILE, { suggestions: [HOSTILE] }));
+  console.writeStderr(HOSTILE);
+  const failure = toFailureReport(new MesoError('REFUSED', HOSTILE, { suggestions: [HOSTILE] }));
   written.push(failure && formatFailure(failure, { debug: false }), failure && formatFailureJson(failure));
   const write = (text: string) => void written.push(text);
   createTerminalLogger({ level: 'info', write, color: false, nowMs: () => 0 }).info({ id: HOSTILE }, HOSTILE);

@@ -1,8 +1,8 @@
 /** `upgrade check`: what is next, what to wait for and the way back, as tables. */
 import { describe, expect, it } from 'vitest';
-import type { AgentGroup, ClusterReleases, Machine } from '../../../src/cli/upgrade/cluster-releases.js';
-import { OWN_FORMATS } from '../../../src/cli/upgrade/formats.js';
-import { judgeUpgrade, type UpgradeQuestion } from '../../../src/cli/upgrade/judge-upgrade.js';
+import type { AgentGroup, ClusterReleases, UpgradeMachine } from '../../../src/cli/upgrade/cluster-releases.js';
+import { CURRENT_STORAGE_FORMATS } from '../../../src/cli/upgrade/formats.js';
+import { evaluateUpgrade, type UpgradeQuery } from '../../../src/cli/upgrade/judge-upgrade.js';
 import { upgradeRecord, upgradeText } from '../../../src/cli/upgrade/upgrade-report.js';
 import { CHECKPOINT_FORMAT } from '../../../src/daemon/agent/checkpoint/checkpoint-file.js';
 import { MIGRATIONS } from '../../../src/daemon/master/registry/registry-schema.js';
@@ -46,8 +46,8 @@ function cluster(masters: readonly Master[], groups: readonly AgentGroup[] = [],
   };
 }
 
-function check(seen: ClusterReleases, question: Partial<UpgradeQuestion> = {}) {
-  const report = { cluster: seen, machine: question.machine, judgement: judgeUpgrade(seen, { own: NEW, ...question }) };
+function check(seen: ClusterReleases, question: Partial<UpgradeQuery> = {}) {
+  const report = { cluster: seen, machine: question.machine, judgement: evaluateUpgrade(seen, { own: NEW, ...question }) };
   const record = upgradeRecord(report);
   expect(schemaErrors('upgrade-check', record)).toEqual([]);
   const { verdict, reasons, warnings } = report.judgement;
@@ -56,7 +56,7 @@ function check(seen: ClusterReleases, question: Partial<UpgradeQuestion> = {}) {
 }
 
 describe('the next step', () => {
-  it.each<[string, ClusterReleases, string, object, Partial<UpgradeQuestion>?]>([
+  it.each<[string, ClusterReleases, string, object, Partial<UpgradeQuery>?]>([
     ['standbys first', cluster([OLD, OLD, OLD], [group(undefined, 2)]), 'GO', { masters: ['m2', 'm3'], pauses: false }],
     ['the leader last', cluster([OLD, NEW, NEW]), 'GO', { masters: ['m1'], transfer_to: 'm2' }],
     ['a standby behind a new leader', cluster([NEW, NEW, OLD]), 'GO', { masters: ['m3'], transfer_to: null }],
@@ -75,7 +75,7 @@ describe('the next step', () => {
     expect(check(seen, question)).toMatchObject({ words, record: { next } });
   });
 
-  it.each<[string, ClusterReleases, Partial<UpgradeQuestion>?]>([
+  it.each<[string, ClusterReleases, Partial<UpgradeQuery>?]>([
     ['WAIT NO_LEADER', cluster([OLD, GONE, GONE], [], { agents: undefined, registry: undefined })],
     ['WAIT MASTER_AWAY QUORUM', cluster([OLD, OLD, GONE])],
     ['WAIT MASTER_AWAY', cluster([OLD, OLD, OLD, OLD, { silent_seconds: 3 }])],
@@ -92,12 +92,12 @@ describe('the next step', () => {
 });
 
 describe('one machine', () => {
-  const master = (name: string): Machine => ({ kind: 'master', name });
-  const agent = (version: string, isAway = false): Machine => ({ kind: 'agent', name: 'a', version, isAway });
+  const master = (name: string): UpgradeMachine => ({ kind: 'master', name });
+  const agent = (version: string, isAway = false): UpgradeMachine => ({ kind: 'agent', name: 'a', version, isAway });
   const begun = cluster([OLD, OLD, NEW], [group(OLD, 2)]);
   const halfway = cluster([NEW], [group(OLD, 1, 1), group(NEW, 1)]);
 
-  it.each<[ClusterReleases, Machine, string, string]>([
+  it.each<[ClusterReleases, UpgradeMachine, string, string]>([
     [begun, master('m2'), 'GO', 'master m2 may be stopped now'],
     [begun, master('m3'), 'DONE', `m3 runs ${NEW}`],
     [begun, master('m1'), 'WAIT NOT_ITS_TURN', 'upgrade m2 first, or mesoctl master transfer m2'],
@@ -116,7 +116,7 @@ describe('the way back', () => {
   const UNTOLD = { registry: undefined };
 
   it('is judged by the formats that the daemons have', () => {
-    expect(OWN_FORMATS).toEqual({ registry: MIGRATIONS.length, checkpoint: CHECKPOINT_FORMAT });
+    expect(CURRENT_STORAGE_FORMATS).toEqual({ registry: MIGRATIONS.length, checkpoint: CHECKPOINT_FORMAT });
   });
 
   it.each<['masters' | 'agents', ClusterReleases, string, boolean | undefined, boolean]>([

@@ -1,6 +1,6 @@
 /** What people type who come from docker, kubectl or nomad. */
 import { describe, expect, it } from 'vitest';
-import { commandsMeantBy, translateCommand, translateUsualNames } from '../../../src/cli/usual-names.js';
+import { suggestEquivalentCommands, expandCommandAlias, expandAliases } from '../../../src/cli/usual-names.js';
 
 describe('usual names', () => {
   it.each([
@@ -36,7 +36,7 @@ describe('usual names', () => {
     ['help logs', 'help task logs'],
     ['exec -it web -- sh', 'task exec -it web -- sh'],
   ])('%s is %s', (typed, ours) => {
-    expect(translateUsualNames(typed.split(' '))).toEqual(ours.split(' '));
+    expect(expandAliases(typed.split(' '))).toEqual(ours.split(' '));
   });
 
   it.each([
@@ -51,17 +51,17 @@ describe('usual names', () => {
     'help toString',
     '',
   ])('leaves "%s" alone', (typed) => {
-    expect(translateUsualNames(typed.split(' '))).toEqual(typed.split(' '));
+    expect(expandAliases(typed.split(' '))).toEqual(typed.split(' '));
   });
 
   it('names what does the work where we have no such command', () => {
-    expect(commandsMeantBy(['delete', 'web'])).toContain('mesoctl task kill TASK');
-    expect(commandsMeantBy(['task', 'rm', 'web'])).toEqual(['mesoctl task kill TASK']);
-    expect(commandsMeantBy(['toString'])).toBeUndefined();
+    expect(suggestEquivalentCommands(['delete', 'web'])).toContain('mesoctl task kill TASK');
+    expect(suggestEquivalentCommands(['task', 'rm', 'web'])).toEqual(['mesoctl task kill TASK']);
+    expect(suggestEquivalentCommands(['toString'])).toBeUndefined();
   });
 
   it('completes them as the commands that they are', () => {
-    expect(translateCommand(['logs'])).toEqual(['task', 'logs']);
-    expect(translateCommand(['tasks'])).toEqual(['tasks']);
+    expect(expandCommandAlias(['logs'])).toEqual(['task', 'logs']);
+    expect(expandCommandAlias(['tasks'])).toEqual(['tasks']);
   });
 });

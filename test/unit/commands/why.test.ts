@@ -1,12 +1,12 @@
 /** `mesoctl why`: what is asked, what is said, the JSON against its schema, the words of errors. */
 
 import { describe, expect, it } from 'vitest';
-import { type Asked, askWhy } from '../../../src/cli/why/run-why.js';
+import { type WhyRequest, requestExplanation } from '../../../src/cli/why/run-why.js';
 import { whyRecord, whyText } from '../../../src/cli/why/why-answer.js';
-import { nothingAsked, refuseTaskFlags, subjectOf, taskQuestion } from '../../../src/cli/why/why-request.js';
+import { missingSubjectError, refuseTaskFlags, subjectOf, buildWhyCall } from '../../../src/cli/why/why-request.js';
 import { explainTask } from '../../../src/cli/why/why-task.js';
 import { compileGroups } from '../../../src/offers/allocator/offer-constraints.js';
-import { failedConstraint } from '../../../src/offers/explain/constraint-text.js';
+import { describeFailedConstraint } from '../../../src/offers/explain/constraint-text.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { noticeLabels } from '../../../src/wire/task-notices.js';
@@ -72,8 +72,8 @@ const cluster = () =>
     roles: [{ name: 'web' }],
   });
 
-const ask = (client: WhyCluster, asked: Partial<Asked>) =>
-  askWhy(
+const ask = (client: WhyCluster, asked: Partial<WhyRequest>) =>
+  requestExplanation(
     { client, nowMs: () => NOW * 1000 },
     {
       subject: undefined,
@@ -87,7 +87,7 @@ const ask = (client: WhyCluster, asked: Partial<Asked>) =>
 describe('what is asked', () => {
   it('is the size of a task, a role and constraints', () => {
     const flags = { cpus: '4', mem: '8G', ports: '3', role: 'eng', where: ['rack=b2', 'hostname~node-.*', 'ssd'] };
-    expect(taskQuestion(flags)).toEqual({
+    expect(buildWhyCall(flags)).toEqual({
       role: 'eng',
       resources: [
         { name: 'cpus', type: 'SCALAR', scalar: { value: 4 } },
@@ -111,7 +111,7 @@ describe('what is asked', () => {
   it.each(['rack==b2,ssd=1', 'rack = "b2" ,ssd=1', "rack='b2',ssd=1,"])(
     'takes constraints as other tools write them: %s',
     (where) => {
-      expect(taskQuestion({ where: [where] })).toEqual(taskQuestion({ where: ['rack=b2', 'ssd=1'] }));
+      expect(buildWhyCall({ where: [where] })).toEqual(buildWhyCall({ where: ['rack=b2', 'ssd=1'] }));
     },
   );
 
@@ -128,9 +128,9 @@ describe('what is asked', () => {
       ...(zone === undefined ? {} : { domain: { fault_domain: { region: { name: 'eu' }, zone: { name: zone } } } }),
     });
     const agents = [agent('eu-1', 'eu-2'), agent('eu-2', 'eu-1'), agent(undefined, 'eu-1'), agent('eu-2'), agent()];
-    const { constraints } = taskQuestion({ where: [where, 'hostname=node'] });
+    const { constraints } = buildWhyCall({ where: [where, 'hostname=node'] });
     expect(agents.map((one) => compileGroups(constraints ?? {}).matches(one))).toEqual(expected);
-    expect(failedConstraint(constraints ?? {}, agent('eu-2', 'eu-3'))).toBe(
+    expect(describeFailedConstraint(constraints ?? {}, agent('eu-2', 'eu-3'))).toBe(
       where === 'zone=eu-1' ? 'zone = eu-1 (it has eu-2) or zone = eu-1 (it has eu-3)' : undefined,
     );
   });
@@ -142,7 +142,7 @@ describe('what is asked', () => {
     [{ role: 'a//b' }, '--role: Role "a//b" must not contain two slashes in a row'],
     [{ where: ['=x'] }, '--where: "=x" is no constraint: write rack=b2, rack!=b2, rack~b.* or rack'],
   ])('is refused where it is wrong: %j', (flags, message) => {
-    expect(() => taskQuestion(flags)).toThrow(message);
+    expect(() => buildWhyCall(flags)).toThrow(message);
   });
 
   it('is a whole subject', () => {
@@ -152,7 +152,7 @@ describe('what is asked', () => {
     expect(() => refuseTaskFlags('task', { cpus: '4' })).toThrow('--cpus says nothing about a task');
     expect(() => refuseTaskFlags('role', { role: 'eng' })).toThrow('--role says nothing about a role');
     refuseTaskFlags('framework', { cpus: '4', role: 'eng', on: 'node-1' });
-    expect(nothingAsked().code).toBe('BAD_INPUT');
+    expect(missingSubjectError().code).toBe('BAD_INPUT');
   });
 
   it.each([
@@ -179,12 +179,12 @@ describe('what is asked', () => {
 
   it('is an error where an older master overlooks that others lend it', async () => {
     const client = cluster();
-    const question = taskQuestion({ cpus: '1', revocable: true });
+    const question = buildWhyCall({ cpus: '1', revocable: true });
     const answered = async (best_available: mesos.Resource[] | undefined) => {
       client.answer = { ...ANSWER, reasons: [{ code: 'AVAILABLE', message: 'free', agents: 1, best_available }] };
       return ask(client, { question });
     };
-    await expect(answered(taskQuestion({ cpus: '4' }).resources)).rejects.toMatchObject({ code: 'PROTOCOL' });
+    await expect(answered(buildWhyCall({ cpus: '4' }).resources)).rejects.toMatchObject({ code: 'PROTOCOL' });
     await answered(question.resources);
   });
 

@@ -1,11 +1,11 @@
 /** `task launch --file`: what Mesos people have, what is wrong in it and where. */
 import { describe, expect, it } from 'vitest';
 import { placePart } from '../../../src/cli/launch/launch-part.js';
-import { parseWrittenLaunch } from '../../../src/cli/launch/written-launch.js';
+import { parseLaunchFile } from '../../../src/cli/launch/written-launch.js';
 import { Resources } from '../../../src/offers/resources/resources.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 
-const parse = (text: string, role = '*') => parseWrittenLaunch(text, { file: 'task.yaml', role, userName: 'me' });
+const parse = (text: string, role = '*') => parseLaunchFile(text, { file: 'task.yaml', role, userName: 'me' });
 
 /** As `mesos-execute --help` shows it. */
 const TASK = `{

@@ -1,6 +1,6 @@
 /** Answers as the scripts of the shells read them. */
 import { describe, expect, it } from 'vitest';
-import { formatAnswer, formatBashAnswer } from '../../../src/cli/completion/answer.js';
+import { formatCompletions, formatBashCompletions } from '../../../src/cli/completion/answer.js';
 
 const named = (...values: readonly string[]) => ({
   candidates: values.map((value) => ({ value, description: `about ${value.slice(0, 3)}` })),
@@ -11,35 +11,35 @@ const INSERT = { isListing: false, columns: 80 };
 
 describe('formatAnswer', () => {
   it('says what to do with the lines that follow', () => {
-    expect(formatAnswer(named('kill', 'list'))).toBe('words\nkill\tabout kil\nlist\tabout lis\n');
-    expect(formatAnswer(named('--color=', '--master='))).toMatch(/^open\n/);
-    expect(formatAnswer({ candidates: [], files: true })).toBe('files\n');
-    expect(formatAnswer({ candidates: [], files: false })).toBe('words\n');
+    expect(formatCompletions(named('kill', 'list'))).toBe('words\nkill\tabout kil\nlist\tabout lis\n');
+    expect(formatCompletions(named('--color=', '--master='))).toMatch(/^open\n/);
+    expect(formatCompletions({ candidates: [], files: true })).toBe('files\n');
+    expect(formatCompletions({ candidates: [], files: false })).toBe('words\n');
   });
 
   it('leaves out names that would move the cursor or break the line', () => {
     const hostile = named('ok', 'a\nb', 'a\tb', '\x1b[2J', 'a\x9bb', 'a\u202eb', 'a\u2028b', 'a\ud800');
-    expect(formatAnswer(hostile)).toBe('words\nok\tabout ok\n');
+    expect(formatCompletions(hostile)).toBe('words\nok\tabout ok\n');
     const described = { candidates: [{ value: 'web', description: 'x\x1b]0;title\x07\ny\u202ez' }], files: false };
-    expect(formatAnswer(described)).toBe('words\nweb\tx ]0;title y z\n');
+    expect(formatCompletions(described)).toBe('words\nweb\tx ]0;title y z\n');
   });
 
   it('is bounded', () => {
     const many = named(...Array.from({ length: 1000 }, (_, i) => `task-${i}`));
-    expect(formatAnswer(many).split('\n').length).toBe(202);
+    expect(formatCompletions(many).split('\n').length).toBe(202);
   });
 });
 
 describe('formatBashAnswer', () => {
   it('quotes what bash inserts, without what it keeps', () => {
-    expect(formatBashAnswer(named('a b', '$(x)'), LINE, INSERT)).toBe('words\na\\ b\n\\$\\(x\\)\n');
-    expect(formatBashAnswer(named('--output=wide'), { kept: '--output=', quote: '' }, INSERT)).toBe('words\nwide\n');
-    expect(formatBashAnswer(named("it's", '$5'), { kept: '', quote: "'" }, INSERT)).toBe('words\n$5\n');
-    expect(formatBashAnswer(named('a!b', 'a"', 'a$b'), { kept: '', quote: '"' }, INSERT)).toBe('words\na\\$b\n');
+    expect(formatBashCompletions(named('a b', '$(x)'), LINE, INSERT)).toBe('words\na\\ b\n\\$\\(x\\)\n');
+    expect(formatBashCompletions(named('--output=wide'), { kept: '--output=', quote: '' }, INSERT)).toBe('words\nwide\n');
+    expect(formatBashCompletions(named("it's", '$5'), { kept: '', quote: "'" }, INSERT)).toBe('words\n$5\n');
+    expect(formatBashCompletions(named('a!b', 'a"', 'a$b'), { kept: '', quote: '"' }, INSERT)).toBe('words\na\\$b\n');
   });
 
   it('lists with descriptions, one on a line of the terminal', () => {
-    const [directive, ...lines] = formatBashAnswer(named('kill', 'a b'), LINE, { isListing: true, columns: 40 }).split(
+    const [directive, ...lines] = formatBashCompletions(named('kill', 'a b'), LINE, { isListing: true, columns: 40 }).split(
       '\n',
     );
     expect(directive).toBe('words');
@@ -48,6 +48,6 @@ describe('formatBashAnswer', () => {
   });
 
   it('never lists a single name: bash may insert it', () => {
-    expect(formatBashAnswer(named('kill'), LINE, { isListing: true, columns: 40 })).toBe('words\nkill\n');
+    expect(formatBashCompletions(named('kill'), LINE, { isListing: true, columns: 40 })).toBe('words\nkill\n');
   });
 });

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { splitDaemonArguments } from '../../../src/cli/daemon-flags.js';
-import { matchFlags } from '../../../src/cli/migrate/match-flags.js';
+import { translateMesosFlags } from '../../../src/cli/migrate/match-flags.js';
 import { AGENT_FLAGS } from '../../../src/daemon/config/agent-flags.js';
 import { loadAgentConfig, loadMasterConfig } from '../../../src/daemon/config/load-config.js';
 import { MASTER_FLAGS } from '../../../src/daemon/config/master-flags.js';
@@ -91,7 +91,7 @@ test.each(['master', 'agent'] as const)('migrate check reports as lost exactly w
   const { table, mesosTable } = DAEMONS[daemon];
   for (const name of Object.keys(mesosTable)) {
     const run = () => start(daemon, `--${name}=x`, { ip: '127.0.0.1', join: 'm1:5060' });
-    if (matchFlags(table, { [name]: 'x' })[0]?.isLost === true) expect(run, name).toThrow('is not supported');
+    if (translateMesosFlags(table, { [name]: 'x' })[0]?.isLost === true) expect(run, name).toThrow('is not supported');
     else expect(run, name).not.toThrow();
   }
 });

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, vi } from 'vitest';
 import { loadMasterConfig } from '../../../src/daemon/config/load-config.js';
-import { readOwnTls, securePortOf, warnAboutOwnClients } from '../../../src/daemon/security/own-tls.js';
+import { readOperatorTls, securePortOf, warnAboutOwnClients } from '../../../src/daemon/security/own-tls.js';
 import { identityOf, newAuthority, ringOf } from '../../harness/identities.js';
 import { silentLogger } from '../http/fixture.js';
 
@@ -31,7 +31,7 @@ it('reads the variables of Mesos, newer names before older ones', () => {
     LIBPROCESS_SSL_REQUIRE_CERT: '1',
     LIBPROCESS_SSL_SUPPORT_DOWNGRADE: 'true',
   });
-  const tls = readOwnTls(config, silentLogger);
+  const tls = readOperatorTls(config, silentLogger);
   expect(tls).toMatchObject({ shown: { key }, takesPlain: true, rules: { requiresClientCertificate: true } });
   expect(securePortOf(tls)?.plain).toBe('taken');
 });
@@ -41,13 +41,13 @@ it('takes SSL_CERT_FILE of OpenSSL for what it is', () => {
 });
 
 it('speaks plain HTTP unless it is told otherwise', () => {
-  expect(securePortOf(readOwnTls(master({}), silentLogger))).toBeUndefined();
+  expect(securePortOf(readOperatorTls(master({}), silentLogger))).toBeUndefined();
   const keys = ringOf(authority, 'master');
-  expect(securePortOf(readOwnTls(master({}), silentLogger), { keys, mode: 'required' })).toMatchObject({
+  expect(securePortOf(readOperatorTls(master({}), silentLogger), { keys, mode: 'required' })).toMatchObject({
     keys,
     plain: 'refused',
   });
-  expect(securePortOf(readOwnTls(master({}), silentLogger), { keys, mode: 'optional' })?.plain).toBe('taken');
+  expect(securePortOf(readOperatorTls(master({}), silentLogger), { keys, mode: 'optional' })?.plain).toBe('taken');
 });
 
 it.each([
@@ -70,7 +70,7 @@ it.each([
   [{ LIBPROCESS_SSL_CIPHERS: 'NONSENSE' }, /cipher/],
   [{ LIBPROCESS_SSL_CA_FILE: keyFile }, /no certificate in PEM/],
 ])('refuses %o', (env, problem) => {
-  expect(() => readOwnTls(master(env as Record<string, string>), silentLogger)).toThrow(problem);
+  expect(() => readOperatorTls(master(env as Record<string, string>), silentLogger)).toThrow(problem);
 });
 
 it.each([
@@ -80,7 +80,7 @@ it.each([
   [{ tlsRequiresClientCert: true, tlsSupportsDowngrade: true }, true, true],
 ])("warns if the flags refuse the master's own clients: %j, secured: %s", (flags, isSecured, warns) => {
   const warn = vi.fn();
-  const tls = readOwnTls({ tlsCertFile: certFile, tlsKeyFile: keyFile, ...flags }, silentLogger);
+  const tls = readOperatorTls({ tlsCertFile: certFile, tlsKeyFile: keyFile, ...flags }, silentLogger);
   warnAboutOwnClients(tls, isSecured, { ...silentLogger, warn });
   expect(warn.mock.calls.length > 0).toBe(warns);
 });

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { changeConfig } from '../../../src/cli/context/change-config.js';
-import { type AddOptions, addContext, removeContext, switchContext } from '../../../src/cli/context/change-contexts.js';
+import { type AddContextOptions, addContext, removeContext, switchContext } from '../../../src/cli/context/change-contexts.js';
 import { chooseCluster } from '../../../src/cli/context/choose-cluster.js';
 import { refuseReadonly } from '../../../src/cli/context/guard-context.js';
 import { listContexts } from '../../../src/cli/context/list-contexts.js';
@@ -24,7 +24,7 @@ contexts:
     readonly: yes
 later: [a, b]
 `;
-const ADD: AddOptions = {
+const ADD: AddContextOptions = {
   name: 'new',
   masters: 'n1',
   force: false,
@@ -161,7 +161,7 @@ later: [a, b]
   });
 
   it('refuse what would be a mistake, and leave the file alone', async () => {
-    const add = (more: Partial<AddOptions>) => addContext({ ...ADD, ...more }, env, new FakeConsole());
+    const add = (more: Partial<AddContextOptions>) => addContext({ ...ADD, ...more }, env, new FakeConsole());
     await expect(add({ name: 'lab' })).rejects.toMatchObject({ code: 'REFUSED' });
     await expect(add({ masters: undefined })).rejects.toThrow('--master is missing');
     await expect(add({ masters: 'a b' })).rejects.toThrow('--master');

@@ -9,8 +9,8 @@ import { systemClock } from '../../../src/base/system/clock.js';
 import { randomUuid } from '../../../src/base/system/random.js';
 import type { ContainerSpec, ContainerTermination, KnownContainer } from '../../../src/runtime/containerizer.js';
 import { DockerContainerizer } from '../../../src/runtime/docker/docker-containerizer.js';
-import { EngineClient } from '../../../src/runtime/docker/engine/engine-client.js';
-import { keepFirstProcess } from '../../../src/runtime/docker/first-process.js';
+import { DockerEngineClient } from '../../../src/runtime/docker/engine/engine-client.js';
+import { saveInitProcess } from '../../../src/runtime/docker/first-process.js';
 import { findProcess } from '../../../src/runtime/process-tree.js';
 import { FakeEngine } from '../../harness/fake-engine.js';
 import { silentLogger, until } from '../http/fixture.js';
@@ -32,7 +32,7 @@ class Agent {
 
   constructor(patience = { answerMs: 600_000, pullMs: 600_000 }) {
     this.containers = new DockerContainerizer({
-      engine: new EngineClient({ socket: engine.socketPath }, patience),
+      engine: new DockerEngineClient({ socket: engine.socketPath }, patience),
       agentDir: dir,
       recordDir: join(dir, 'records'),
       enableCfs: false,
@@ -92,7 +92,7 @@ afterEach(async () => {
 async function noteProcess(containerId: string): Promise<void> {
   const pid = engine.containers[0]?.program?.pid ?? 0;
   const startTicks = (await findProcess(pid))?.startTicks ?? 0;
-  await keepFirstProcess(join(dir, 'records', `${containerId}.process`), { pid, startTicks, bootId: BOOT_ID });
+  await saveInitProcess(join(dir, 'records', `${containerId}.process`), { pid, startTicks, bootId: BOOT_ID });
 }
 
 /** What an agent that starts now finds out about it. */
@@ -265,7 +265,7 @@ describe('after a restart of the agent', () => {
     await agent.launch('sleep 60');
     const Labels = { 'mesoctl.agent': '/another' };
     const other = { Image: 'test', Cmd: ['sleep', '60'], Labels, HostConfig: { NetworkMode: 'host' } };
-    await new EngineClient({ socket: engine.socketPath }).create('other', other);
+    await new DockerEngineClient({ socket: engine.socketPath }).create('other', other);
     expect(await recover()).toEqual([]);
     await until('the removal', () => engine.containers.length === 1);
     expect(engine.containers[0]?.name).toBe('other');
@@ -275,7 +275,7 @@ describe('after a restart of the agent', () => {
   it('goes on if others have names for it', async () => {
     const { checkpoint, containerId } = await agent.launch('sleep 60');
     const HostConfig = { NetworkMode: 'bridge', Links: [`mesos-${containerId}:db`] };
-    await new EngineClient({ socket: engine.socketPath }).create('a', { Image: 'test', HostConfig });
+    await new DockerEngineClient({ socket: engine.socketPath }).create('a', { Image: 'test', HostConfig });
     await agent.launch('sleep 60');
     expect(await recover(checkpoint)).toEqual(['running']);
     // The one that is unknown went.
@@ -286,7 +286,7 @@ describe('after a restart of the agent', () => {
   it('is unknown when somebody has removed it', async () => {
     const { checkpoint, containerId } = await agent.launch('sleep 60');
     await agent.containers.close();
-    await new EngineClient({ socket: engine.socketPath }).remove(`mesos-${containerId}`);
+    await new DockerEngineClient({ socket: engine.socketPath }).remove(`mesos-${containerId}`);
     agent = new Agent();
     expect(await agent.containers.recover([checkpoint])).toEqual([
       { containerId, state: 'ended', termination: { containerId } },
@@ -299,7 +299,7 @@ describe('after a boot of the machine', () => {
     const { checkpoint, containerId } = await agent.launch('sleep 60');
     // As the agent has it from before; programs of this engine are in no cgroup of theirs.
     const process = { pid: 1, startTicks: 1, bootId: 'an earlier boot' };
-    await keepFirstProcess(join(dir, 'records', `${containerId}.process`), process);
+    await saveInitProcess(join(dir, 'records', `${containerId}.process`), process);
     await agent.containers.close();
     await engine.stop();
     await engine.listen();

@@ -1,11 +1,11 @@
 /** Which requests for a container of a Docker engine an agent refuses before anything is begun. */
 import { describe, expect, test } from 'vitest';
-import { findContainerFault } from '../../../src/runtime/container-fault.js';
+import { validateContainerConfig } from '../../../src/runtime/container-fault.js';
 import {
   hasProgram,
   unsupportedByAll,
   unsupportedByExecutor,
-  unsupportedBySession,
+  findUnsupportedExecField,
 } from '../../../src/runtime/support.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { taskInfo } from '../agent/core-harness.js';
@@ -23,7 +23,7 @@ describe('a task in a container of an engine', () => {
       { network_infos: [{ name: 'web', ip_addresses: [{}], labels: {} }], rlimit_info: {}, tty_info: {} },
     );
     expect(unsupportedByAll(taskInfo('t', { container: info }))).toBeUndefined();
-    expect(findContainerFault(info, [])).toBeUndefined();
+    expect(validateContainerConfig(info, [])).toBeUndefined();
   });
 
   test('needs no command where the image has one', () => {
@@ -42,12 +42,12 @@ describe('a task in a container of an engine', () => {
     const task = taskInfo('t', { container: container() });
     const executor = { executor_id: { value: 'e' }, type: 'DEFAULT' as const };
     expect(unsupportedByExecutor(executor, task, true)).toBe('container.type DOCKER in a task group');
-    expect(unsupportedBySession({ value: 'sh' }, container())).toBe('container.docker');
+    expect(findUnsupportedExecField({ value: 'sh' }, container())).toBe('container.docker');
   });
 
   test('hears of what an engine would not understand, and of ports that are not its own', () => {
     const faultOf = (docker: Partial<mesos.ContainerInfo_DockerInfo>) =>
-      findContainerFault(container(docker), PORTS)?.message;
+      validateContainerConfig(container(docker), PORTS)?.message;
     const mapping = (host_port: number, container_port = 80) => ({
       network: 'BRIDGE' as const,
       port_mappings: [{ host_port, container_port }],

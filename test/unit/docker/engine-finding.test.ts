@@ -1,7 +1,7 @@
 /** What is said of an engine that an agent cannot use. */
 import { describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
-import { lookAtEngine } from '../../../src/runtime/docker/engine-finding.js';
+import { checkDockerEngine } from '../../../src/runtime/docker/engine-finding.js';
 
 function engineThat(fails: string) {
   const fail = () => Promise.reject(new MesoError('ENGINE_AWAY', `no Docker engine answers at /engine.sock: ${fails}`));
@@ -14,7 +14,7 @@ describe('an engine that does not answer', () => {
     ['permission denied', /group of the socket/],
   ])('%s', async (reason, remedy) => {
     const found = expect.stringContaining(reason);
-    expect(await lookAtEngine(engineThat(reason))).toEqual({
+    expect(await checkDockerEngine(engineThat(reason))).toEqual({
       state: 'missing',
       found,
       remedy: expect.stringMatching(remedy),

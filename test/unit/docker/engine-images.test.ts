@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ContainerImages } from '../../../src/daemon/agent/images/container-images.js';
-import { EngineImages } from '../../../src/daemon/agent/images/engine-images.js';
-import { EngineClient } from '../../../src/runtime/docker/engine/engine-client.js';
+import { DockerEngineImages } from '../../../src/daemon/agent/images/engine-images.js';
+import { DockerEngineClient } from '../../../src/runtime/docker/engine/engine-client.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { FakeEngine } from '../../harness/fake-engine.js';
 import { FakeImages } from '../agent/fake-images.js';
@@ -35,9 +35,9 @@ function configOf({ password, username }: typeof PERSON): string {
   });
 }
 
-function imagesOf(): EngineImages {
-  const client = new EngineClient({ socket: engine.socketPath });
-  return new EngineImages({ engine: client, readAgentConfig: () => Promise.resolve(configOf(AGENT)) });
+function imagesOf(): DockerEngineImages {
+  const client = new DockerEngineClient({ socket: engine.socketPath });
+  return new DockerEngineImages({ engine: client, readAgentConfig: () => Promise.resolve(configOf(AGENT)) });
 }
 
 function provide(docker: Partial<mesos.ContainerInfo_DockerInfo> = {}, sandboxDir?: string) {

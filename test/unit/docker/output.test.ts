@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import type { Logger } from '../../../src/base/system/logger.js';
-import type { Engine, EngineContainer, EngineLogEntry } from '../../../src/runtime/docker/engine/engine.js';
+import type { DockerEngine, EngineContainer, EngineLogEntry } from '../../../src/runtime/docker/engine/engine.js';
 import { ContainerOutput } from '../../../src/runtime/docker/output/container-output.js';
 import { createCursors } from '../../../src/runtime/sandbox/output-cursor.js';
 
-type LogEngine = Pick<Engine, 'findContainer' | 'logs'>;
+type LogEngine = Pick<DockerEngine, 'findContainer' | 'logs'>;
 
 const logger: Logger = { debug() {}, info() {}, warn() {}, error() {}, child: () => logger };
 let sandboxDir: string;

@@ -3,16 +3,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { diagnose } from '../../../src/runtime/doctor/diagnose.js';
-import type { DoctorFacts } from '../../../src/runtime/doctor/doctor-facts.js';
+import type { DoctorHostInfo } from '../../../src/runtime/doctor/doctor-facts.js';
 import type { DoctorReport, DoctorRow } from '../../../src/runtime/doctor/doctor-report.js';
-import { judgeMachine } from '../../../src/runtime/doctor/judge-machine.js';
+import { evaluateHost } from '../../../src/runtime/doctor/judge-machine.js';
 import { parseCapabilities, parseSwapTotalKb } from '../../../src/runtime/doctor/read-doctor-facts.js';
 import { DEFAULT_ISOLATION } from '../../../src/runtime/isolators/names.js';
 import { parseOpenFilesLimit } from '../../../src/runtime/open-files.js';
 import { FakeEngine } from '../../harness/fake-engine.js';
 
 const NAMESPACES = ['user', 'mnt', 'pid', 'ipc', 'uts', 'cgroup'];
-const GOOD: DoctorFacts = {
+const GOOD: DoctorHostInfo = {
   hostname: 'node-1',
   platform: 'linux',
   operatingSystem: 'Debian GNU/Linux 12',
@@ -56,14 +56,14 @@ function row(report: DoctorReport, name: string): DoctorRow {
 
 describe('judgeMachine', () => {
   it('finds nothing wrong with a machine that has it all', () => {
-    const report = judgeMachine(GOOD);
+    const report = evaluateHost(GOOD);
     expect(report.rows.filter((one) => one.state !== 'ok')).toEqual([]);
     expect(report.reduced).toEqual([]);
     expect([...report.isolation].sort()).toEqual([...DEFAULT_ISOLATION].sort());
     expect(row(report, 'cgroups/mem')).toEqual({ group: 'isolator', name: 'cgroups/mem', state: 'ok', found: 'works' });
   });
 
-  it.each<[string, Partial<DoctorFacts>, string, string, RegExp]>([
+  it.each<[string, Partial<DoctorHostInfo>, string, string, RegExp]>([
     ['another system', { platform: 'darwin' }, 'system', 'missing', /Linux/],
     ['an old kernel', { kernelRelease: '5.10.0-8' }, 'kernel', 'missing', /5\.14/],
     ['a kernel of the future', { kernelRelease: '7.0' }, 'kernel', 'ok', /^$/],
@@ -110,13 +110,13 @@ describe('judgeMachine', () => {
       /sysctl -w user\.max_user_namespaces=10000; sysctl -w kernel\.apparmor_restrict_unprivileged_userns=0/,
     ],
   ])('says what to do about %s', (_, change, name, state, remedy) => {
-    const judged = row(judgeMachine({ ...GOOD, ...change }), name);
+    const judged = row(evaluateHost({ ...GOOD, ...change }), name);
     expect(judged.state).toBe(state);
     expect(judged.remedy ?? '').toMatch(remedy);
   });
 
   it('tells a hybrid machine to run without limits', () => {
-    const report = judgeMachine({
+    const report = evaluateHost({
       ...GOOD,
       cgroups: { ...GOOD.cgroups, layout: 'hybrid', v2Controllers: [], v1Controllers: ['cpu', 'memory'] },
       isolation: {
@@ -137,26 +137,26 @@ describe('judgeMachine', () => {
   });
 
   it('says what keeps tasks from using the whole machine', () => {
-    expect(row(judgeMachine(GOOD), 'for tasks').found).toBe('all cpus and memory');
+    expect(row(evaluateHost(GOOD), 'for tasks').found).toBe('all cpus and memory');
     const limits = { cpus: { value: 1, source: '/sys/fs/cgroup/cpu.max' } };
-    const report = judgeMachine({ ...GOOD, capacity: { ...GOOD.capacity, limits } });
+    const report = evaluateHost({ ...GOOD, capacity: { ...GOOD.capacity, limits } });
     expect(row(report, 'for tasks')).toMatchObject({ state: 'ok', found: '1 of 4 cpus (/sys/fs/cgroup/cpu.max)' });
   });
 
   it('asks nobody to install LXC who has not missed it', () => {
-    expect(row(judgeMachine(GOOD), 'lxc').found).toBe('tasks can be whole systems');
-    const without = row(judgeMachine({ ...GOOD, missingForLxc: 'lxc-start' }), 'lxc');
+    expect(row(evaluateHost(GOOD), 'lxc').found).toBe('tasks can be whole systems');
+    const without = row(evaluateHost({ ...GOOD, missingForLxc: 'lxc-start' }), 'lxc');
     expect(without).toMatchObject({ state: 'ok', found: expect.stringContaining('apt-get install lxc') });
   });
 
   it('reports although nothing could be tried', () => {
-    const report = judgeMachine({ ...GOOD, supervisorFound: false, isolation: undefined });
+    const report = evaluateHost({ ...GOOD, supervisorFound: false, isolation: undefined });
     expect(report.isolation).toEqual([]);
     expect(row(report, 'all').state).toBe('unknown');
   });
 
   it('gives every row that is not ok a remedy', () => {
-    const worst: DoctorFacts = {
+    const worst: DoctorHostInfo = {
       ...GOOD,
       platform: 'plan9',
       kernelRelease: 'x',
@@ -171,7 +171,7 @@ describe('judgeMachine', () => {
       swapTotalKb: 5,
       isolation: { isRoot: false, namespaces: new Map(), controllers: [] },
     };
-    for (const one of judgeMachine(worst).rows) if (one.state !== 'ok') expect(one.remedy, one.name).toBeTruthy();
+    for (const one of evaluateHost(worst).rows) if (one.state !== 'ok') expect(one.remedy, one.name).toBeTruthy();
   });
 });
 

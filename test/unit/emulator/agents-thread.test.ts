@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
-import { type AgentsQuestion, AgentsThread } from '../../../src/daemon/emulator/agents-thread.js';
+import { type AgentsWorkerQuery, AgentsThread } from '../../../src/daemon/emulator/agents-thread.js';
 
 function openThread(): AgentsThread {
   return new AgentsThread({
@@ -27,7 +27,7 @@ it('the thread of the agents is waited for, although its last answer wakes the a
 
 it('one that dies of a question is not waited for, and its end says why', async () => {
   const thread = openThread();
-  expect(() => thread.ask('fatal' as AgentsQuestion)).toThrow('the thread of the emulated agents has ended');
+  expect(() => thread.ask('fatal' as AgentsWorkerQuery)).toThrow('the thread of the emulated agents has ended');
   await expect(thread.close({ leaves: true })).rejects.toThrow(
     /^the emulated agents have failed: .* is not a function/,
   );

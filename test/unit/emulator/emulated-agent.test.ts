@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
 import { Timers } from '../../../src/base/timers.js';
-import { type AgentWorld, EmulatedAgent } from '../../../src/daemon/emulator/emulated-agent.js';
+import { type EmulatedAgentContext, EmulatedAgent } from '../../../src/daemon/emulator/emulated-agent.js';
 import type { AgentFrameBody } from '../../../src/daemon/link/link-protocol.js';
 import type * as link from '../../../src/wire/gen/mesoctl-link.js';
 
@@ -12,7 +12,7 @@ const task_id = { value: 't1' };
 const labels = { labels: [{ key: 'k', value: 'v' }] };
 
 function start({ reportsStarting = true } = {}) {
-  const world: AgentWorld = {
+  const world: EmulatedAgentContext = {
     resources: [],
     reportsStarting,
     random: seededRandom(1),

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
-import { type EmulateFlags, planEmulation, planLadder } from '../../../src/cli/emulate/emulation-plan.js';
-import { Durations } from '../../../src/daemon/emulator/durations.js';
+import { type EmulateFlags, planEmulation, planScaleSweep } from '../../../src/cli/emulate/emulation-plan.js';
+import { DurationHistogram } from '../../../src/daemon/emulator/durations.js';
 import { Workload } from '../../../src/daemon/emulator/workload.js';
 
 const plan = (flags: Partial<EmulateFlags>, openFiles = 20_000) =>
@@ -66,7 +66,7 @@ describe('the plan of an emulation', () => {
 
 describe('the plan of a ladder', () => {
   const ladder = (flags: Partial<EmulateFlags>) =>
-    planLadder({ words: [], masterArgs: [], ...flags }, 20_000, seededRandom(1));
+    planScaleSweep({ words: [], masterArgs: [], ...flags }, 20_000, seededRandom(1));
 
   it('fills each size with tasks that stay', () => {
     expect(ladder({ ladder: '10,30000' })).toMatchObject([
@@ -89,7 +89,7 @@ describe('the plan of a ladder', () => {
 
 describe('a workload', () => {
   const launchAll = (workload: Workload, nowMs: number) => {
-    while (workload.hasRoom(nowMs)) workload.onLaunch(nowMs);
+    while (workload.canLaunch(nowMs)) workload.onLaunch(nowMs);
     return workload.underWay;
   };
 
@@ -100,7 +100,7 @@ describe('a workload', () => {
 
   it('is ahead of its rate by a second at most, however many tasks an offer holds', () => {
     const workload = new Workload(plan({ rate: 10, tasks: 8_000 }).workload);
-    while (workload.hasRoom(0, { isFilling: true })) workload.onLaunch(0);
+    while (workload.canLaunch(0, { isFilling: true })) workload.onLaunch(0);
     expect(workload.underWay).toBe(10);
   });
 
@@ -121,7 +121,7 @@ describe('a workload', () => {
 });
 
 it('durations give their quantiles to within 2 %', () => {
-  const durations = new Durations();
+  const durations = new DurationHistogram();
   expect(durations.quantile(0.5)).toBeUndefined();
   for (let ms = 0; ms <= 1000; ms++) durations.add(ms);
   expect((durations.quantile(0.5) ?? 0) / 500).toSatisfy((ratio: number) => ratio >= 1 && ratio <= 1.02);

@@ -3,10 +3,10 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
 import { planEmulation } from '../../../src/cli/emulate/emulation-plan.js';
 import { emulationRecord, emulationText } from '../../../src/cli/emulate/emulation-report.js';
-import { ladderText, rungRecord } from '../../../src/cli/emulate/ladder-report.js';
+import { formatScaleSweep, sweepStepRecord } from '../../../src/cli/emulate/ladder-report.js';
 import type { EmulationResult } from '../../../src/daemon/emulator/emulation.js';
-import { longerPauses, readPauses } from '../../../src/daemon/emulator/pauses.js';
-import type { Tally } from '../../../src/daemon/emulator/workload.js';
+import { maxPauses, readPauses } from '../../../src/daemon/emulator/pauses.js';
+import type { WorkloadTally } from '../../../src/daemon/emulator/workload.js';
 import { schemaErrors } from '../../harness/schemas.js';
 
 const plan = planEmulation({ words: [], masterArgs: [], agents: 10 }, 20_000, seededRandom(1));
@@ -24,7 +24,7 @@ const momentAt = (atMs: number) => ({
   ownCpuSeconds: 0,
 });
 
-function report(result: Partial<EmulationResult>, tasks: Partial<Tally> = {}): string {
+function report(result: Partial<EmulationResult>, tasks: Partial<WorkloadTally> = {}): string {
   const counts = { started: 200, running: 40, finished: 160, drained: 0, dropped: 0, lost: 0, twice: 0 };
   const record = emulationRecord(plan, {
     moments: [momentAt(0), momentAt(1_000), momentAt(11_000)],
@@ -56,7 +56,7 @@ describe('the report of a run', () => {
   });
 
   const overdue = { count: 2, longestMs: 9_000 };
-  it.each<[string, Partial<EmulationResult>, Partial<Tally>?]>([
+  it.each<[string, Partial<EmulationResult>, Partial<WorkloadTally>?]>([
     ['no answer          2 at the end, the oldest for 9s', {}, { unanswered: overdue }],
     [
       'probes overdue     2 at the end, the oldest for 9s',
@@ -72,7 +72,7 @@ describe('the report of a run', () => {
   });
 
   it('does not call a pause the longest if a leader could not be asked', async () => {
-    const work = longerPauses(longerPauses(pauses, await readPauses({ addresses: [] })), pauses);
+    const work = maxPauses(maxPauses(pauses, await readPauses({ addresses: [] })), pauses);
     expect(report({ pauses: { joining: pauses, work } })).toContain(">=20ms of the leader's event loop");
   });
 });
@@ -82,8 +82,8 @@ it('a ladder does not call free what has vanished in the work at rest', () => {
   const rest = { ...cost, cpuSeconds: 0.1, trafficBytes: 1_000 };
   const role = { ...cost, cpuSeconds: 0.12, trafficBytes: 500 };
   const costs = { agent: cost, task: cost, rest, update: cost, framework: cost, role };
-  const rungs = [rungRecord(plan, { costs, memoryBytes: 1, heapBytes: 1, pauses })];
+  const rungs = [sweepStepRecord(plan, { costs, memoryBytes: 1, heapBytes: 1, pauses })];
   const record = { masters: 1, secured: false, rungs, failure: null };
   expect(schemaErrors('emulate-ladder', record)).toEqual([]);
-  expect(ladderText(record)).toMatch(/^framework +100 +1,000us .*\nrole +100 +- +10B +-$/m);
+  expect(formatScaleSweep(record)).toMatch(/^framework +100 +1,000us .*\nrole +100 +- +10B +-$/m);
 });

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
 import { createLogger } from '../../../src/base/system/logger.js';
 import { planEmulation } from '../../../src/cli/emulate/emulation-plan.js';
-import { Rung } from '../../../src/daemon/emulator/rung.js';
+import { ScaleStep } from '../../../src/daemon/emulator/rung.js';
 
 it('masters that were weighed get as long again before they are measured', async () => {
   const random = seededRandom(1);
@@ -26,7 +26,7 @@ it('masters that were weighed get as long again before they are measured', async
     nowMs += 100;
     return { monotonicMs: nowMs, unixMs: nowMs };
   };
-  const run = Rung.run({
+  const run = ScaleStep.run({
     ...plan,
     agents: { ...plan.agents, random, logger: createLogger({ name: 'test', level: 'silent' }) },
     masters: { addresses: [], own },

@@ -2,13 +2,13 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { Series } from '../../../src/cli/emulate/series.js';
+import { TimeSeriesWriter } from '../../../src/cli/emulate/series.js';
 
 function runFor(seconds: number) {
   const directory = mkdtempSync(join(tmpdir(), 'mesoctl-test-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const files = { csv: join(directory, 'series.csv'), chart: join(directory, 'series.svg') };
-  const series = new Series(files, 2);
+  const series = new TimeSeriesWriter(files, 2);
   for (let at = 1; at <= seconds; at++) {
     const masters = { cpuSeconds: at / 2, memoryBytes: [2 ** 20, 2 ** 30], peakBytes: 2 ** 30 };
     const tasks = { started: 100 * at, running: 3_000, lost: 0 };
@@ -31,5 +31,5 @@ it('draws a run that was over within a second', () => {
 });
 
 it('says at once that a file cannot be written', () => {
-  expect(() => new Series({ chart: join(import.meta.dirname, 'no', 'such.svg') }, 1)).toThrow(/cannot write/);
+  expect(() => new TimeSeriesWriter({ chart: join(import.meta.dirname, 'no', 'such.svg') }, 1)).toThrow(/cannot write/);
 });

@@ -2,14 +2,14 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
 import { planEmulation } from '../../../src/cli/emulate/emulation-plan.js';
-import { TaskBook } from '../../../src/daemon/emulator/task-book.js';
+import { EmulatedTaskTracker } from '../../../src/daemon/emulator/task-book.js';
 import { Workload } from '../../../src/daemon/emulator/workload.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 
 /** One task is launched on a1 at 100 ms. */
 function start() {
   const workload = new Workload(planEmulation({ words: [], masterArgs: [], tasks: 1 }, 9999, seededRandom(1)).workload);
-  const book = new TaskBook(workload);
+  const book = new EmulatedTaskTracker(workload);
   const task_id = { value: 't' };
   book.onLaunch('t', { value: 'a1' }, 100);
   const fromAgent = (state: mesos.TaskState, value = 'a1') =>

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { cpus, hostname, release, totalmem } from 'node:os';
 import { describe, expect, it } from 'vitest';
-import { describeCgroups, readCgroupFacts } from '../../../src/runtime/fingerprint/cgroup-facts.js';
-import { readBootId, readCapacity, readMachineFacts } from '../../../src/runtime/fingerprint/machine.js';
+import { describeCgroups, readCgroupLayout } from '../../../src/runtime/fingerprint/cgroup-facts.js';
+import { readBootId, readCapacity, readHostDescription } from '../../../src/runtime/fingerprint/machine.js';
 
 describe('this machine', () => {
   it('is measured', async () => {
@@ -13,14 +13,14 @@ describe('this machine', () => {
   });
 
   it('tells who it is', async () => {
-    const facts = await readMachineFacts();
+    const facts = await readHostDescription();
     expect(facts).toMatchObject({ hostname: hostname(), kernelRelease: release() });
     expect(await readBootId()).toBe(readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim());
     await expect(readBootId('/nowhere')).rejects.toMatchObject({ code: 'INTERNAL' });
   });
 
   it('tells its cgroup layout', async () => {
-    const facts = await readCgroupFacts();
+    const facts = await readCgroupLayout();
     const mounted = readFileSync('/proc/self/mountinfo', 'utf8').includes(' - cgroup2 ');
     expect(facts.v2Mount !== undefined).toBe(mounted);
   });

@@ -3,14 +3,14 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { isRejection, reject } from '../../../src/base/rejection.js';
 import * as agentNeeds from '../../../src/daemon/agent/http/call-needs.js';
 import { AGENT_PROCESS_NAME, addAgentRoutes } from '../../../src/daemon/agent/http/routes.js';
-import type { AgentSite } from '../../../src/daemon/agent/http/site.js';
+import type { AgentHandlerContext } from '../../../src/daemon/agent/http/site.js';
 import { seesEverything } from '../../../src/daemon/master/core/validation/rights.js';
 import * as masterNeeds from '../../../src/daemon/master/http/call-needs.js';
 import { addMasterRoutes } from '../../../src/daemon/master/http/routes.js';
-import type { MasterSite } from '../../../src/daemon/master/http/site.js';
-import { type Access, type Need, WHOLE_CLUSTER } from '../../../src/http/access.js';
-import { type Authenticator, Unproven } from '../../../src/http/authenticator.js';
-import { refusalAtDoor } from '../../../src/http/door.js';
+import type { MasterHandlerContext } from '../../../src/daemon/master/http/site.js';
+import { type RouteAccess, type RequiredPermission, UNFILTERED_UI_ACCESS } from '../../../src/http/access.js';
+import { type Authenticator, AuthenticationFailure } from '../../../src/http/authenticator.js';
+import { authorizeRoute } from '../../../src/http/door.js';
 import { Router } from '../../../src/http/router.js';
 import type { Caller } from '../../../src/security/caller.js';
 import { parseAcls } from '../../../src/security/rules/acls.js';
@@ -21,9 +21,9 @@ import { startServer, type TestRoute, type TestServer } from './fixture.js';
 
 const site = { files: {}, verbosity: {} };
 const master = new Router(['master']);
-addMasterRoutes(master, site as MasterSite);
+addMasterRoutes(master, site as MasterHandlerContext);
 const agent = new Router([AGENT_PROCESS_NAME]);
-addAgentRoutes(agent, site as AgentSite);
+addAgentRoutes(agent, site as AgentHandlerContext);
 
 const ROUTES_OF_BOTH = {
   '/api/mesoctl/v1': 'extension: by call',
@@ -97,7 +97,7 @@ test('calls that need no right are few, and tell or change nothing of the cluste
     Object.fromEntries(
       Object.entries(apis).map(([name, needs]) => [
         name,
-        Object.entries(needs as Readonly<Record<string, Need>>)
+        Object.entries(needs as Readonly<Record<string, RequiredPermission>>)
           .filter(([, need]) => need === 'nothing' || need === 'own' || need === 'own-change')
           .map(([type]) => type)
           .join(' '),
@@ -133,7 +133,7 @@ describe('the door of a server', () => {
       const proven =
         request.headers.authorization === 'ann'
           ? ann
-          : new Unproven(reject('unauthenticated', '401 Unauthorized.'), {
+          : new AuthenticationFailure(reject('unauthenticated', '401 Unauthorized.'), {
               'WWW-Authenticate': `Basic realm="${realm}"`,
             });
       return isSlow ? new Promise((resolve) => setImmediate(() => resolve(proven))) : proven;
@@ -143,7 +143,7 @@ describe('the door of a server', () => {
     approves: (_caller, action) => allowed.includes(action),
     approvesAll: (_caller, action) => allowed.includes(action),
   });
-  const route = (access: Access): TestRoute => ({
+  const route = (access: RouteAccess): TestRoute => ({
     methods: ['GET'],
     access,
     handle: (exchange) => exchange.sendJson(JSON.stringify(exchange.caller)),
@@ -191,13 +191,13 @@ describe('the door of a server', () => {
 function listed(router: Router): Readonly<Record<string, string>> {
   return Object.fromEntries(
     router.paths().map((path) => {
-      const { realm, need } = (router.find(path) as { readonly route: { readonly access: Access } }).route.access;
+      const { realm, need } = (router.find(path) as { readonly route: { readonly access: RouteAccess } }).route.access;
       return [path, realm === 'open' ? realm : `${realm}: ${describeNeed(need)}`];
     }),
   );
 }
 
-function describeNeed(need: Need): string {
+function describeNeed(need: RequiredPermission): string {
   if (typeof need === 'string') return need.replace('-', ' ');
   if (need.at === 'object') return `by object ${need.actions.join(' ')}`;
   return 'allOf' in need ? `all of ${need.allOf.join(' ')}` : [need.action, need.path].filter(Boolean).join(' ');
@@ -209,7 +209,7 @@ test('the web UI, whose pages show everything, is for those from whom nothing is
     if (isRejection(read)) throw new Error(read.message);
     const approver = createApprover({ acls: read, hasAccounts: true });
     const caller: Caller = { proof: 'token', principal: 'vic', level: 'view' };
-    const refused = refusalAtDoor(WHOLE_CLUSTER.need, { caller, approver, what: '/ui/socket' });
+    const refused = authorizeRoute(UNFILTERED_UI_ACCESS.need, { caller, approver, what: '/ui/socket' });
     return [seesEverything(approver, caller), refused?.message];
   };
   expect(refusalTo({})).toEqual([true, undefined]);

@@ -1,7 +1,7 @@
 // A server with the routes a test wants, a raw client that says exactly what it is told, and a wait with a deadline.
 import { connect, type Socket } from 'node:net';
 import type { Logger } from '../../../src/base/system/logger.js';
-import { OPEN } from '../../../src/http/access.js';
+import { PUBLIC_ACCESS } from '../../../src/http/access.js';
 import { createHostGuard } from '../../../src/http/host-guard.js';
 import type { HttpLimits } from '../../../src/http/http-limits.js';
 import { type Route, Router } from '../../../src/http/router.js';
@@ -30,7 +30,7 @@ export async function startServer(
   guard: Pick<HttpServerOptions, 'approver' | 'authenticator' | 'diversion' | 'lane' | 'secure' | 'upgrades'> = {},
 ): Promise<TestServer> {
   const router = new Router(['master']);
-  for (const [path, route] of Object.entries(routes)) router.add(path, { access: OPEN, ...route });
+  for (const [path, route] of Object.entries(routes)) router.add(path, { access: PUBLIC_ACCESS, ...route });
   const server = new HttpServer({ router, hostGuard: createHostGuard([]), logger: silentLogger, limits, ...guard });
   const { port } = await server.listen({ ip: '127.0.0.1', port: 0 });
   return { server, port, url: `http://127.0.0.1:${port}` };

@@ -2,9 +2,9 @@
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { afterAll, describe, expect, test } from 'vitest';
-import { OPEN } from '../../../src/http/access.js';
+import { PUBLIC_ACCESS } from '../../../src/http/access.js';
 import type { HttpLimits } from '../../../src/http/http-limits.js';
-import type { HttpServer, Upgrade } from '../../../src/http/server.js';
+import type { HttpServer, UpgradeRoute } from '../../../src/http/server.js';
 import { SCHEDULER_STREAM_LIMITS } from '../../../src/http/stream-writer.js';
 import { newAuthority, ringOf } from '../../harness/identities.js';
 import { startServer, type TestRoute, until } from './fixture.js';
@@ -67,8 +67,8 @@ afterAll(() => Promise.all(servers.map((server) => server.close(0))));
 const keys = ringOf(newAuthority(), 'master');
 
 async function start(transport: Transport, limits: Partial<HttpLimits> = {}) {
-  const tunnel: Upgrade = {
-    access: OPEN,
+  const tunnel: UpgradeRoute = {
+    access: PUBLIC_ACCESS,
     take(_request, socket) {
       socket.write('HTTP/1.1 101 Switching Protocols\r\n\r\n');
       server.serve(socket);

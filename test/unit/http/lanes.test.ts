@@ -6,12 +6,12 @@ import { gunzipSync } from 'node:zlib';
 import { afterEach, describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { BodyBudget } from '../../../src/http/body.js';
-import type { Carrier } from '../../../src/http/carrier.js';
+import type { HttpTransport } from '../../../src/http/carrier.js';
 import type { Exchange } from '../../../src/http/exchange.js';
 import { DEFAULT_HTTP_LIMITS, type HttpLimits } from '../../../src/http/http-limits.js';
-import { AnswerTexts } from '../../../src/http/lanes/answer-texts.js';
-import { Lane } from '../../../src/http/lanes/lane.js';
-import { LaneReader } from '../../../src/http/lanes/lane-reader.js';
+import { ResponseSerializer } from '../../../src/http/lanes/answer-texts.js';
+import { FastPathConnection } from '../../../src/http/lanes/lane.js';
+import { FastPathReader } from '../../../src/http/lanes/lane-reader.js';
 import { newAuthority, ringOf } from '../../harness/identities.js';
 import { rawClient, startServer, type TestRoute, type TestServer, until } from './fixture.js';
 
@@ -93,11 +93,11 @@ describe('a lane', () => {
     const client = rawClient(port, post('', HEAD, '/held').repeat(3) + LAST);
     await until('three requests', () => held.length === 3);
     for (const at of [2, 1]) held[at]?.sendMessage(200, `answer ${at};`);
-    expect(server.laneCount).toBe(1);
+    expect(server.fastPathCount).toBe(1);
     held[0]?.sendMessage(200, 'answer 0;');
     await client.ended;
     expect(client.text().match(/answer \d|hello/g)).toEqual(['answer 0', 'answer 1', 'answer 2', 'hello']);
-    expect(server.laneCount).toBe(0);
+    expect(server.fastPathCount).toBe(0);
   });
 
   it('gives away every byte once, also under TLS and after it has stopped reading', async () => {
@@ -120,7 +120,7 @@ describe('a lane', () => {
     await until('the answer', () => client.text().endsWith('7:a;'));
     client.socket.write(post('b'));
     await until('the next', () => client.text().endsWith('7:b;'));
-    expect(server.laneCount).toBe(1);
+    expect(server.fastPathCount).toBe(1);
   });
 
   it('packs a long answer for who asks', async () => {
@@ -186,7 +186,7 @@ describe('a lane', () => {
     await until('the request', () => held.length === 1);
     expect(held[0]?.isClosed).toBe(false);
     socket.end();
-    await until('the end', () => server.laneCount === 0);
+    await until('the end', () => server.fastPathCount === 0);
     expect(held[0]?.isClosed).toBe(true);
   });
 
@@ -195,7 +195,7 @@ describe('a lane', () => {
     const client = rawClient(port, post('a'));
     await until('the answer', () => client.text().endsWith('7:a;'));
     await server.close(3_600_000);
-    expect(server.laneCount).toBe(0);
+    expect(server.fastPathCount).toBe(0);
   });
 });
 
@@ -206,12 +206,12 @@ describe('what lanes hold', () => {
   function laneOf(budget: BodyBudget, { isRead } = { isRead: true }) {
     const stream = new Duplex({ read: () => undefined, write: (_chunk, _encoding, done) => isRead && done() });
     const socket = Object.assign(stream, { destroySoon: () => stream.end() }) as unknown as Socket;
-    const seen = { requests: [] as Carrier[], isGivenAway: false };
-    const lane = new Lane(socket, {
+    const seen = { requests: [] as HttpTransport[], isGivenAway: false };
+    const lane = new FastPathConnection(socket, {
       rule: RULE,
       limits: DEFAULT_HTTP_LIMITS,
       budget,
-      texts: new AnswerTexts(1000),
+      texts: new ResponseSerializer(1000),
       onRequest: (request) => seen.requests.push(request),
       onTooSlow: () => undefined,
       tryExempt: () => false,
@@ -265,7 +265,7 @@ describe('what lanes hold', () => {
 });
 
 describe('the reader of a lane', () => {
-  const newReader = () => new LaneReader({ rule: RULE, maxHeadBytes: 4096, maxBodyBytes: 1_000_000 });
+  const newReader = () => new FastPathReader({ rule: RULE, maxHeadBytes: 4096, maxBodyBytes: 1_000_000 });
 
   it('keeps no piece that it is given: a body may come in as many as it has bytes', () => {
     const reader = newReader();

@@ -3,14 +3,14 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { createLogger } from '../../../src/base/system/logger.js';
 import { CallDecoder } from '../../../src/http/large/call-decoder.js';
-import { Assembly, cut } from '../../../src/http/large/pieces.js';
+import { TreeAssembler, splitTree } from '../../../src/http/large/pieces.js';
 import * as master from '../../../src/wire/gen/master.js';
 import { encodeMessage } from '../../../src/wire/message-body.js';
 
 function rebuilt(whole: object, most: number): { readonly pieces: number; readonly whole: object } {
-  const assembly = new Assembly();
+  const assembly = new TreeAssembler();
   let pieces = 0;
-  for (const piece of cut(whole, most)) {
+  for (const piece of splitTree(whole, most)) {
     assembly.add(structuredClone(piece));
     pieces += 1;
   }

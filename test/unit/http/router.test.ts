@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { OPEN } from '../../../src/http/access.js';
+import { PUBLIC_ACCESS } from '../../../src/http/access.js';
 import { type Route, Router } from '../../../src/http/router.js';
 
-const route = (): Route => ({ methods: ['GET'], access: OPEN, handle: () => undefined });
+const route = (): Route => ({ methods: ['GET'], access: PUBLIC_ACCESS, handle: () => undefined });
 
 function routerOf(paths: readonly string[], processNames: readonly string[] = ['master']): Router {
   const router = new Router(processNames);

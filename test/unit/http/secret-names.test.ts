@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { ProcessNames, SECRET_PROCESS_NAME } from '../../../src/daemon/agent/drivers/process-names.js';
-import { OPEN } from '../../../src/http/access.js';
+import { PUBLIC_ACCESS } from '../../../src/http/access.js';
 import { createHostGuard } from '../../../src/http/host-guard.js';
 import { Router } from '../../../src/http/router.js';
 import { HttpServer } from '../../../src/http/server.js';
@@ -12,7 +12,7 @@ it('the secret that an executor puts in front of its path is in no log and no an
   const log = (fields: object) => void lines.push(fields);
   const router = new Router([], SECRET_PROCESS_NAME).add('/fails', {
     methods: ['GET'],
-    access: OPEN,
+    access: PUBLIC_ACCESS,
     handle: () => Promise.reject(new Error('on purpose')),
   });
   const logger = { ...silentLogger, debug: log, error: log };

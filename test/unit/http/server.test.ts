@@ -4,13 +4,13 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import { afterEach, describe, expect, test } from 'vitest';
 import { messageOf } from '../../../src/base/error.js';
 import { isRejection } from '../../../src/base/rejection.js';
-import type { Authenticator, Proven } from '../../../src/http/authenticator.js';
+import type { Authenticator, AuthenticationOutcome } from '../../../src/http/authenticator.js';
 import { createHostGuard } from '../../../src/http/host-guard.js';
 import type { HttpLimits } from '../../../src/http/http-limits.js';
 import { Router } from '../../../src/http/router.js';
 import { HttpServer } from '../../../src/http/server.js';
 import { deferred } from '../../../src/runtime/deferred.js';
-import { NOBODY } from '../../../src/security/caller.js';
+import { ANONYMOUS_CALLER } from '../../../src/security/caller.js';
 import { rawClient, silentLogger, startServer, type TestRoute, type TestServer, until } from './fixture.js';
 
 const servers: TestServer[] = [];
@@ -271,7 +271,7 @@ describe('request bodies', () => {
 
 test('requests of one connection go on in their order, however long it takes to find out who sends each', async () => {
   const order: string[] = [];
-  const slow = deferred<Proven>();
+  const slow = deferred<AuthenticationOutcome>();
   const note: TestRoute = {
     methods: ['GET'],
     access: { realm: 'readonly', need: 'nothing' },
@@ -285,7 +285,7 @@ test('requests of one connection go on in their order, however long it takes to 
     authenticate({ query }) {
       const number = query.get('n') ?? '';
       asked.push(number);
-      return number === '1' ? slow.promise : NOBODY;
+      return number === '1' ? slow.promise : ANONYMOUS_CALLER;
     },
   };
   const started = await startServer({ '/note': note }, {}, { authenticator });
@@ -294,7 +294,7 @@ test('requests of one connection go on in their order, however long it takes to 
   const client = rawClient(started.port, `${requests.join('\r\n')}Connection: close\r\n\r\n`);
   await until('all are asked for', () => asked.length === 3);
   await new Promise((resolve) => setImmediate(resolve));
-  slow.resolve(NOBODY);
+  slow.resolve(ANONYMOUS_CALLER);
   await client.ended;
   expect(order).toEqual(['1', '2', '3']);
 });

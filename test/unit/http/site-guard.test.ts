@@ -2,14 +2,14 @@
 import { request as httpRequest } from 'node:http';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { AGENT_PROCESS_NAME, addAgentRoutes } from '../../../src/daemon/agent/http/routes.js';
-import type { AgentSite } from '../../../src/daemon/agent/http/site.js';
+import type { AgentHandlerContext } from '../../../src/daemon/agent/http/site.js';
 import { addMasterRoutes } from '../../../src/daemon/master/http/routes.js';
-import type { MasterSite } from '../../../src/daemon/master/http/site.js';
-import { OPEN } from '../../../src/http/access.js';
+import type { MasterHandlerContext } from '../../../src/daemon/master/http/site.js';
+import { PUBLIC_ACCESS } from '../../../src/http/access.js';
 import { createHostGuard } from '../../../src/http/host-guard.js';
 import { Router } from '../../../src/http/router.js';
 import { HttpServer, type UpgradeHandler } from '../../../src/http/server.js';
-import { isForeignPage } from '../../../src/http/site-guard.js';
+import { isForbiddenCrossSite } from '../../../src/http/site-guard.js';
 import { silentLogger } from './fixture.js';
 
 const HOST = '127.0.0.1:5050';
@@ -26,7 +26,7 @@ describe('whose page', () => {
     ['another spelling', { host: 'Box:5050', origin: 'http://box:5050' }],
     ['IPv6', { host: '[::1]:5050', origin: 'http://[::1]:5050' }],
   ])('may act: %s', (_what, headers) => {
-    expect(isForeignPage({ host: HOST, ...headers }, acts)).toBe(false);
+    expect(isForbiddenCrossSite({ host: HOST, ...headers }, acts)).toBe(false);
   });
 
   test.each([
@@ -43,15 +43,15 @@ describe('whose page', () => {
     ['what the browser itself calls so', { 'sec-fetch-site': 'cross-site' }],
     ['what the browser calls another origin', { 'sec-fetch-site': 'same-site' }],
   ])('may not act: %s', (_what, headers) => {
-    expect(isForeignPage({ host: HOST, ...headers }, acts)).toBe(true);
+    expect(isForbiddenCrossSite({ host: HOST, ...headers }, acts)).toBe(true);
   });
 
   test('other sites may link to documents, but not load them as scripts', () => {
     const link = { host: HOST, 'sec-fetch-site': 'cross-site', 'sec-fetch-dest': 'document' };
-    expect(isForeignPage(link, { acts: false, asScript: false })).toBe(false);
-    expect(isForeignPage(link, { acts: false, asScript: true })).toBe(true);
-    expect(isForeignPage({ ...link, 'sec-fetch-dest': 'script' }, { acts: false, asScript: false })).toBe(true);
-    expect(isForeignPage({ ...link, 'sec-fetch-site': 'same-site' }, { acts: false, asScript: true })).toBe(false);
+    expect(isForbiddenCrossSite(link, { acts: false, asScript: false })).toBe(false);
+    expect(isForbiddenCrossSite(link, { acts: false, asScript: true })).toBe(true);
+    expect(isForbiddenCrossSite({ ...link, 'sec-fetch-dest': 'script' }, { acts: false, asScript: false })).toBe(true);
+    expect(isForbiddenCrossSite({ ...link, 'sec-fetch-site': 'same-site' }, { acts: false, asScript: true })).toBe(false);
   });
 });
 
@@ -68,21 +68,21 @@ describe('a browser that does not say which site asks, as over plain HTTP', () =
     ['nonsense', { referer: 'x' }],
     ['no host to compare with', { host: undefined }],
   ])('loads no script for %s', (_what, headers) => {
-    expect(isForeignPage({ ...browser, ...headers }, script)).toBe(true);
+    expect(isForbiddenCrossSite({ ...browser, ...headers }, script)).toBe(true);
   });
 
   test('loads scripts for pages of this host, and documents for all', () => {
-    expect(isForeignPage({ ...browser, referer: 'http://10.0.0.5:5050/' }, script)).toBe(false);
-    expect(isForeignPage({ ...browser, referer: 'http://10.0.0.5:8080/ui' }, script)).toBe(false);
-    expect(isForeignPage({ ...browser, referer: OTHER }, { acts: false, asScript: false })).toBe(false);
+    expect(isForbiddenCrossSite({ ...browser, referer: 'http://10.0.0.5:5050/' }, script)).toBe(false);
+    expect(isForbiddenCrossSite({ ...browser, referer: 'http://10.0.0.5:8080/ui' }, script)).toBe(false);
+    expect(isForbiddenCrossSite({ ...browser, referer: OTHER }, { acts: false, asScript: false })).toBe(false);
   });
 
   test('changes nothing for another site', () => {
     const acts = { acts: true, asScript: false };
-    expect(isForeignPage({ ...browser, referer: `${OTHER}/` }, acts)).toBe(true);
-    expect(isForeignPage({ ...browser, referer: 'http://10.0.0.5:5050/x' }, acts)).toBe(false);
+    expect(isForbiddenCrossSite({ ...browser, referer: `${OTHER}/` }, acts)).toBe(true);
+    expect(isForbiddenCrossSite({ ...browser, referer: 'http://10.0.0.5:5050/x' }, acts)).toBe(false);
     // PowerShell calls itself Mozilla, too.
-    expect(isForeignPage(browser, acts)).toBe(false);
+    expect(isForbiddenCrossSite(browser, acts)).toBe(false);
   });
 });
 
@@ -97,9 +97,9 @@ function unreachableSite<T extends object>(parts: readonly (keyof T)[] = []): T 
 }
 
 const masterRouter = new Router(['master']);
-addMasterRoutes(masterRouter, unreachableSite<MasterSite>(['files', 'verbosity']));
+addMasterRoutes(masterRouter, unreachableSite<MasterHandlerContext>(['files', 'verbosity']));
 const agentRouter = new Router([AGENT_PROCESS_NAME]);
-addAgentRoutes(agentRouter, unreachableSite<AgentSite>(['files', 'verbosity']));
+addAgentRoutes(agentRouter, unreachableSite<AgentHandlerContext>(['files', 'verbosity']));
 
 /** Where a GET only reads. A new path belongs here, or its route says `getActs`. */
 const DOCUMENTS_OF_BOTH = [
@@ -133,7 +133,7 @@ describe.each([
     router,
     hostGuard: createHostGuard([]),
     logger: silentLogger,
-    upgrades: new Map([['websocket', { access: OPEN, take: upgrade }]]),
+    upgrades: new Map([['websocket', { access: PUBLIC_ACCESS, take: upgrade }]]),
   });
   let port = 0;
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
-import { createSnapshotDownload, type SnapshotSite } from '../../../src/daemon/master/http/snapshot-download.js';
+import { createSnapshotDownload, type SnapshotDownloadContext } from '../../../src/daemon/master/http/snapshot-download.js';
 import { rawClient, startServer, type TestServer, until } from './fixture.js';
 
 const MIB = 1024 * 1024;
@@ -29,7 +29,7 @@ beforeEach(async () => {
   taken = 0;
   const own = { count: 0 };
   received = own;
-  const site: SnapshotSite = {
+  const site: SnapshotDownloadContext = {
     config: { workDir },
     onSnapshotSaved: () => {
       own.count += 1;

@@ -7,17 +7,17 @@ import { afterEach, expect, it } from 'vitest';
 import { reject } from '../../../src/base/rejection.js';
 import { systemClock } from '../../../src/base/system/clock.js';
 import { createLogger } from '../../../src/base/system/logger.js';
-import { reachCluster } from '../../../src/cli/context/reach-cluster.js';
+import { resolveClusterAccess } from '../../../src/cli/context/reach-cluster.js';
 import { openProxyPort } from '../../../src/cli/proxy/proxy-port.js';
 import { bearer } from '../../../src/client/access.js';
 import { RequestAuthenticator } from '../../../src/daemon/http/callers/request-authenticator.js';
 import { openAdminSocket } from '../../../src/daemon/master/admin-socket.js';
 import { Tunnels } from '../../../src/daemon/master/http/tunnels.js';
-import { Guesses } from '../../../src/http/guesses.js';
+import { LoginRateLimiter } from '../../../src/http/guesses.js';
 import { createHostGuard } from '../../../src/http/host-guard.js';
 import { Router } from '../../../src/http/router.js';
-import { HttpServer, type Upgrade } from '../../../src/http/server.js';
-import { MASTERS, readTicket } from '../../../src/security/tickets/tickets.js';
+import { HttpServer, type UpgradeRoute } from '../../../src/http/server.js';
+import { MASTERS_AUDIENCE, verifyTicket } from '../../../src/security/tickets/tickets.js';
 import { TUNNEL_PROTOCOL } from '../../../src/wire/tunnel-protocol.js';
 import { newAuthority, ringOf } from '../../harness/identities.js';
 
@@ -37,7 +37,7 @@ async function startSecured() {
     handle: (exchange) =>
       exchange.send({ status: 200, contentType: 'text/plain', body: exchange.caller.principal ?? '-' }),
   });
-  const upgrades = new Map<string, Upgrade>();
+  const upgrades = new Map<string, UpgradeRoute>();
   const server = new HttpServer({
     router,
     hostGuard: createHostGuard([]),
@@ -48,7 +48,7 @@ async function startSecured() {
       daemon: 'master',
       clock: systemClock,
       modeOf: () => 'demanded',
-      guesses: new Guesses(),
+      guesses: new LoginRateLimiter(),
       tokens: [
         (text) =>
           valid.has(text)
@@ -135,25 +135,25 @@ it('whoever may open the socket of a master is an admin, and others are not', as
   const close = await open();
   expect(statSync(path).mode & 0o777).toBe(0o600);
   const env = { MESOCTL_ADMIN_SOCKET: path, XDG_CONFIG_HOME: directory };
-  const { access, masters } = await reachCluster({}, env);
+  const { access, masters } = await resolveClusterAccess({}, env);
   await access?.refresh?.();
   expect(masters).toEqual([{ host: '127.0.0.1', port: 5050 }]);
   const ticket = access?.authorization?.()?.replace('Bearer ', '') ?? '';
-  const reader = { audience: MASTERS, nowMs: Date.now(), authorities: [authority.certificate] };
-  expect(await readTicket(ticket, reader)).toMatchObject({ principal: 'root', level: 'admin', isRoot: true });
-  expect((await reachCluster({ master: 'm1:5050' }, env)).access).toBeDefined();
+  const reader = { audience: MASTERS_AUDIENCE, nowMs: Date.now(), authorities: [authority.certificate] };
+  expect(await verifyTicket(ticket, reader)).toMatchObject({ principal: 'root', level: 'admin', isRoot: true });
+  expect((await resolveClusterAccess({ master: 'm1:5050' }, env)).access).toBeDefined();
   // Another cluster is not this one.
-  expect((await reachCluster({ master: 'm9:5050' }, env)).access).toBeUndefined();
+  expect((await resolveClusterAccess({ master: 'm9:5050' }, env)).access).toBeUndefined();
   // The environment wins over the context in use, and who is logged in nowhere needs no login.
   mkdirSync(join(directory, 'mesoctl'));
   const settings = join(directory, 'mesoctl/config.yaml');
   writeFileSync(settings, 'current: lab\ncontexts: {lab: {masters: [m7:5050]}}\n');
-  expect((await reachCluster({}, env)).masters).toEqual(masters);
+  expect((await resolveClusterAccess({}, env)).masters).toEqual(masters);
   writeFileSync(join(directory, 'mesoctl/lab.pem'), authority.certificate);
   writeFileSync(settings, 'contexts: {lab: {masters: [m1:5050], ca: lab.pem}}\n');
-  expect((await reachCluster({ context: 'lab' }, env)).access?.refresh).toBeDefined();
+  expect((await resolveClusterAccess({ context: 'lab' }, env)).access?.refresh).toBeDefined();
   await close();
-  await expect(reachCluster({}, env)).rejects.toMatchObject({ code: 'NO_MASTER' });
+  await expect(resolveClusterAccess({}, env)).rejects.toMatchObject({ code: 'NO_MASTER' });
   endings.push(await open());
-  expect((await reachCluster({}, env)).access).toBeDefined();
+  expect((await resolveClusterAccess({}, env)).access).toBeDefined();
 });

@@ -1,13 +1,13 @@
 /** Layers whose connection breaks, and servers that send something else. */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { ImageSource, LayerPlace } from '../../../src/runtime/provision/image-source.js';
+import type { ImageSource, LayerDescriptor } from '../../../src/runtime/provision/image-source.js';
 import { type Answer, collect, FakeRegistry } from './fake-registry.js';
 
 const { signal } = new AbortController();
 const DATA = Buffer.from(Array.from({ length: 3000 }, (_, i) => i % 251));
 let registry: FakeRegistry;
 let source: ImageSource;
-let layer: LayerPlace;
+let layer: LayerDescriptor;
 let ranges: (string | undefined)[];
 
 beforeEach(async () => {

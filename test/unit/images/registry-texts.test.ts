@@ -4,7 +4,7 @@ import { parseImageReference } from '../../../src/runtime/provision/reference.js
 import { parseChallenges } from '../../../src/runtime/provision/registry/challenge.js';
 import { findCredentials } from '../../../src/runtime/provision/registry/docker-config.js';
 import { findNearTags } from '../../../src/runtime/provision/registry/near-tags.js';
-import { placesOf } from '../../../src/runtime/provision/registry/places.js';
+import { registryEndpointsOf } from '../../../src/runtime/provision/registry/places.js';
 
 describe('an image is looked for', () => {
   const choice = {
@@ -15,8 +15,8 @@ describe('an image is looked for', () => {
       'https://as.url': ['http://mirror.lan'],
     },
   };
-  const textsOf = (name: string, from: Parameters<typeof placesOf>[1] = { ...choice, mirrors: {} }) =>
-    placesOf(parseImageReference(name), from).map(({ origin, repository }) => `${origin} ${repository}`);
+  const textsOf = (name: string, from: Parameters<typeof registryEndpointsOf>[1] = { ...choice, mirrors: {} }) =>
+    registryEndpointsOf(parseImageReference(name), from).map(({ origin, repository }) => `${origin} ${repository}`);
 
   test.each([
     ['alpine', 'https://registry-1.docker.io library/alpine'],
@@ -59,7 +59,7 @@ describe('an image is looked for', () => {
 
 test('a registry without TLS has another name than the one with it', () => {
   const nameOf = (name: string) =>
-    placesOf(parseImageReference(name), { defaultRegistry: 'http://hub.lan' }).map((place) => place.name);
+    registryEndpointsOf(parseImageReference(name), { defaultRegistry: 'http://hub.lan' }).map((place) => place.name);
   expect(['web', 'a.lan/web', 'a.lan:443/web', 'a.lan:80/web', 'docker.io:80/web'].flatMap(nameOf)).toEqual([
     'hub.lan:80',
     'a.lan',

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import type { PostOffice } from '../../../src/daemon/libprocess/post-office.js';
+import type { LibprocessTransport } from '../../../src/daemon/libprocess/post-office.js';
 import { until } from '../http/fixture.js';
 import { startOffice, startPeer, startPort } from './fixture.js';
 
 const NAME = 'mesos.internal.ResourceOffersMessage';
 const FROM = 'master@127.0.0.1:5';
 
-function linkTo(office: PostOffice, to: string) {
+function linkTo(office: LibprocessTransport, to: string) {
   const heard: string[] = [];
   const link = office.link({
     from: FROM,

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type Request, RequestReader } from '../../../src/daemon/libprocess/request-reader.js';
+import { type LibprocessRequest, RequestReader } from '../../../src/daemon/libprocess/request-reader.js';
 import { requestBytes, type SenderForm } from '../../harness/libprocess-peer.js';
 
 const LIMITS = { maxHeadBytes: 512, maxBodyBytes: 4096 };
@@ -8,7 +8,7 @@ const PIDS = { from: 'scheduler(1)@127.0.0.1:1', to: 'master@127.0.0.1:2' };
 
 function readAll(pieces: readonly Buffer[], limits = LIMITS) {
   const reader = new RequestReader(limits);
-  const requests: Request[] = [];
+  const requests: LibprocessRequest[] = [];
   for (const piece of pieces) {
     const unreadable = reader.read(piece, (request) => requests.push(request));
     if (unreadable !== undefined) return { requests, unreadable, heldBytes: reader.heldBytes };

@@ -9,8 +9,8 @@ import { systemClock } from '../../../src/base/system/clock.js';
 import { LinkAcceptor, type LinkLeadership } from '../../../src/daemon/link/link-acceptor.js';
 import { LinkClient } from '../../../src/daemon/link/link-client.js';
 import { LINK_PATH, LINK_UPGRADE_PROTOCOL, type LinkLimits } from '../../../src/daemon/link/link-protocol.js';
-import { LOT } from '../../../src/daemon/link/registration-line.js';
-import { OPEN } from '../../../src/http/access.js';
+import { BATCH_LIMIT } from '../../../src/daemon/link/registration-line.js';
+import { PUBLIC_ACCESS } from '../../../src/http/access.js';
 import { createHostGuard } from '../../../src/http/host-guard.js';
 import { Router } from '../../../src/http/router.js';
 import { HttpServer, type UpgradeHandler } from '../../../src/http/server.js';
@@ -68,7 +68,7 @@ class Master {
       router: new Router(['master']),
       hostGuard: createHostGuard([]),
       logger: silentLogger,
-      upgrades: new Map([[LINK_UPGRADE_PROTOCOL, { access: OPEN, take }]]),
+      upgrades: new Map([[LINK_UPGRADE_PROTOCOL, { access: PUBLIC_ACCESS, take }]]),
     });
   }
 
@@ -233,7 +233,7 @@ describe('handshake and frames', () => {
 });
 
 describe('many registrations at once', () => {
-  const large = (version: string): link.Reregister => ({ ...AGENT, version, full: 'x'.repeat(LOT.bytes / 16) });
+  const large = (version: string): link.Reregister => ({ ...AGENT, version, full: 'x'.repeat(BATCH_LIMIT.bytes / 16) });
   const said = ({ channel, frame }: Frame) => `${channel} ${frame.reregister?.version ?? 'pong'}`;
 
   test('wait in line while frames of other channels pass; a channel keeps its order and says the newest', async () => {
@@ -241,7 +241,7 @@ describe('many registrations at once', () => {
     const { client } = startAgent([address]);
     await until('it is up', () => client.isUp);
     // Some 20 KB in one write, which is read in one turn.
-    const last = LOT.count + 3;
+    const last = BATCH_LIMIT.count + 3;
     for (let channel = 1; channel < last - 1; channel++) client.send(channel, { reregister: AGENT });
     client.send(last - 1, { reregister: large('old') });
     client.send(last, { reregister: large('hurried') });
@@ -249,7 +249,7 @@ describe('many registrations at once', () => {
     client.send(1, { pong: {} });
     client.send(last, { pong: {} });
     await until('all are in', () => master.frames.length === last + 2);
-    expect(master.frames.slice(LOT.count).map(said)).toEqual([
+    expect(master.frames.slice(BATCH_LIMIT.count).map(said)).toEqual([
       '1 pong',
       `${last} hurried`,
       `${last} pong`,

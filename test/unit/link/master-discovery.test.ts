@@ -9,7 +9,7 @@ import { KnownMasters } from '../../../src/daemon/agent/known-masters.js';
 import { LinkAcceptor } from '../../../src/daemon/link/link-acceptor.js';
 import { LinkClient } from '../../../src/daemon/link/link-client.js';
 import { LINK_UPGRADE_PROTOCOL } from '../../../src/daemon/link/link-protocol.js';
-import { OPEN } from '../../../src/http/access.js';
+import { PUBLIC_ACCESS } from '../../../src/http/access.js';
 import { createHostGuard } from '../../../src/http/host-guard.js';
 import { Router } from '../../../src/http/router.js';
 import { HttpServer } from '../../../src/http/server.js';
@@ -58,7 +58,7 @@ async function startMaster(term: number) {
     router: new Router(['master']),
     hostGuard: createHostGuard([]),
     logger: silentLogger,
-    upgrades: new Map([[LINK_UPGRADE_PROTOCOL, { access: OPEN, take: acceptor.upgrade }]]),
+    upgrades: new Map([[LINK_UPGRADE_PROTOCOL, { access: PUBLIC_ACCESS, take: acceptor.upgrade }]]),
   });
   const address = `127.0.0.1:${(await server.listen({ ip: '127.0.0.1', port: 0 })).port}`;
   let stopping: Promise<void> | undefined;

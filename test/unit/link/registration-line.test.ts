@@ -3,16 +3,16 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import {
   BUSY_INTERVAL_MS,
-  LOT,
+  BATCH_LIMIT,
   MAX_WAITING_BYTES,
   MAX_WAITING_COUNT,
-  MOST_LOTS,
-  RegistrationLine,
+  MAX_BATCHES_PER_TICK,
+  RegistrationQueue,
 } from '../../../src/daemon/link/registration-line.js';
 
 class Line {
   isBusy = false;
-  readonly line = new RegistrationLine(() => this.isBusy);
+  readonly line = new RegistrationQueue(() => this.isBusy);
   readonly admitted: number[] = [];
 
   /** Channels from 0, ten on a connection. */
@@ -35,20 +35,20 @@ class Line {
 }
 
 test('a lot goes in at once and one with each turn, in their order', async () => {
-  const many = new Line(2 * LOT.count + 1);
-  expect(await many.counts()).toEqual([LOT.count, 2 * LOT.count, 2 * LOT.count + 1]);
+  const many = new Line(2 * BATCH_LIMIT.count + 1);
+  expect(await many.counts()).toEqual([BATCH_LIMIT.count, 2 * BATCH_LIMIT.count, 2 * BATCH_LIMIT.count + 1]);
   expect(many.admitted).toEqual([...many.admitted.keys()]);
 });
 
 test('of large ones fewer go in, and at least one', async () => {
-  expect(await new Line(5, LOT.bytes / 2).counts()).toEqual([2, 4, 5]);
-  expect(await new Line(3, LOT.bytes * 10).counts()).toEqual([1, 2, 3]);
+  expect(await new Line(5, BATCH_LIMIT.bytes / 2).counts()).toEqual([2, 4, 5]);
+  expect(await new Line(3, BATCH_LIMIT.bytes * 10).counts()).toEqual([1, 2, 3]);
 });
 
 test('a master that is behind takes them more slowly, but takes them', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
   onTestFinished(() => void vi.useRealTimers());
-  const busy = new Line(4, LOT.bytes);
+  const busy = new Line(4, BATCH_LIMIT.bytes);
   busy.isBusy = true;
   for (let turn = 0; turn < 5; turn++) await nextTurn();
   expect(busy.admitted).toEqual([0]);
@@ -60,7 +60,7 @@ test('a master that is behind takes them more slowly, but takes them', async () 
 
 test.each([
   [2.5, 2],
-  [100, MOST_LOTS],
+  [100, MAX_BATCHES_PER_TICK],
 ])('after a turn of %d intervals it takes %d lots', async (intervals, lots) => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   const clock = vi.spyOn(performance, 'now').mockReturnValue(0);
@@ -68,7 +68,7 @@ test.each([
     clock.mockRestore();
     vi.useRealTimers();
   });
-  const busy = new Line(10, LOT.bytes);
+  const busy = new Line(10, BATCH_LIMIT.bytes);
   busy.isBusy = true;
   await nextTurn();
   clock.mockReturnValue(intervals * BUSY_INTERVAL_MS);
@@ -84,7 +84,7 @@ test('what waits is bounded: beyond that the first go in at once', async () => {
 });
 
 test('however small they are, not more than so many wait', () => {
-  const tiny = new Line(MAX_WAITING_COUNT + 2 * LOT.count, 1);
+  const tiny = new Line(MAX_WAITING_COUNT + 2 * BATCH_LIMIT.count, 1);
   onTestFinished(() => {
     for (let connectionId = 0; tiny.line.length > 0; connectionId++) tiny.line.drop(connectionId);
   });
@@ -92,7 +92,7 @@ test('however small they are, not more than so many wait', () => {
 });
 
 test('those of a connection or channel that has ended never go in', async () => {
-  const some = new Line(22, LOT.bytes);
+  const some = new Line(22, BATCH_LIMIT.bytes);
   some.line.drop(0);
   some.line.drop(1);
   some.line.drop(2, 20);

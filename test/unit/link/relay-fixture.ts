@@ -12,10 +12,10 @@ import { LinkClient, type LinkClientOptions } from '../../../src/daemon/link/lin
 import { DEFAULT_LINK_LIMITS, LINK_UPGRADE_PROTOCOL, type LinkLimits } from '../../../src/daemon/link/link-protocol.js';
 import { LinkRelay } from '../../../src/daemon/link/relay/link-relay.js';
 import { TRUNK_UPGRADE_PROTOCOL } from '../../../src/daemon/link/relay/trunk.js';
-import { OPEN } from '../../../src/http/access.js';
+import { PUBLIC_ACCESS } from '../../../src/http/access.js';
 import { createHostGuard } from '../../../src/http/host-guard.js';
 import { Router } from '../../../src/http/router.js';
-import { HttpServer, type Upgrade } from '../../../src/http/server.js';
+import { HttpServer, type UpgradeRoute } from '../../../src/http/server.js';
 import type { KeyRing } from '../../../src/net/key-ring.js';
 import type * as link from '../../../src/wire/gen/mesoctl-link.js';
 import { silentLogger } from '../http/fixture.js';
@@ -96,14 +96,14 @@ export class FakeMaster {
       trust: keys && { keys, role: 'master' },
       acceptor: () => this.acceptor,
     });
-    const noted = (into: Socket[], take: Upgrade['take']): Upgrade => ({
-      access: OPEN,
+    const noted = (into: Socket[], take: UpgradeRoute['take']): UpgradeRoute => ({
+      access: PUBLIC_ACCESS,
       take: (...upgrade) => {
         into.push(upgrade[1]);
         return take(...upgrade);
       },
     });
-    const takeLink: Upgrade['take'] = relays ? this.relay.takeLink : (...upgrade) => this.acceptor.upgrade(...upgrade);
+    const takeLink: UpgradeRoute['take'] = relays ? this.relay.takeLink : (...upgrade) => this.acceptor.upgrade(...upgrade);
     const upgrades = new Map([[LINK_UPGRADE_PROTOCOL, noted(this.sockets.links, takeLink)]]);
     if (relays) upgrades.set(TRUNK_UPGRADE_PROTOCOL, noted(this.sockets.trunks, this.relay.takeTrunk));
     this.#server = new HttpServer({

@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';
 import { dialLink } from '../../../src/daemon/link/link-dial.js';
-import { HOLD_HEADER } from '../../../src/daemon/link/link-protocol.js';
+import { RELAY_HEADER } from '../../../src/daemon/link/link-protocol.js';
 import { TRUNK_UPGRADE_PROTOCOL } from '../../../src/daemon/link/relay/trunk.js';
 import { encodeProtobuf } from '../../../src/wire/codec.js';
 import { LinkRecord, TrunkRecord } from '../../../src/wire/gen/mesoctl-link.js';
@@ -42,7 +42,7 @@ describe('a held connection ends', () => {
   ])('%s', async (_what, payloads, words) => {
     const master = await FakeMaster.start();
     master.recover();
-    const socket = await say(master, { [HOLD_HEADER]: '1' }, payloads);
+    const socket = await say(master, { [RELAY_HEADER]: '1' }, payloads);
     await until('the end', () => socket.destroyed);
     expect(master.logs.join()).toContain(words);
     expect(master.held).toEqual({ own: 0, carried: 0, waiting: 0, watching: 0 });
@@ -50,7 +50,7 @@ describe('a held connection ends', () => {
 
   test('on which no Hello comes', async () => {
     const master = await FakeMaster.start();
-    const socket = await say(master, { [HOLD_HEADER]: '1' }, []);
+    const socket = await say(master, { [RELAY_HEADER]: '1' }, []);
     master.clock.advance(10_001);
     await until('the end', () => socket.destroyed);
   });

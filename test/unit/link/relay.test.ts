@@ -5,8 +5,8 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { present } from '../../../src/base/assert.js';
 import { seededRandom } from '../../../src/base/random.js';
 import { type DialOutcome, dialLink } from '../../../src/daemon/link/link-dial.js';
-import { LINK_UPGRADE_PROTOCOL, switchingTo } from '../../../src/daemon/link/link-protocol.js';
-import { beatMsFor, relayTimes } from '../../../src/daemon/link/relay/relay-times.js';
+import { LINK_UPGRADE_PROTOCOL, switchingProtocolsResponse } from '../../../src/daemon/link/link-protocol.js';
+import { heartbeatIntervalFor, relayTimes } from '../../../src/daemon/link/relay/relay-times.js';
 import { TRUNK_UPGRADE_PROTOCOL } from '../../../src/daemon/link/relay/trunk.js';
 import { relaysAgents } from '../../../src/daemon/master/agent-relay.js';
 import type { Trust } from '../../../src/net/trust.js';
@@ -251,7 +251,7 @@ describe('agents go elsewhere', () => {
       const said = [{ held: { silence_ms: 50 } }, ...records].map((one) =>
         encodeRecord(encodeProtobuf(link.LinkRecord, one)),
       );
-      socket.write(Buffer.concat([Buffer.from(switchingTo(LINK_UPGRADE_PROTOCOL, { holds: true })), ...said]));
+      socket.write(Buffer.concat([Buffer.from(switchingProtocolsResponse(LINK_UPGRADE_PROTOCOL, { holds: true })), ...said]));
     });
     await once(hanging.listen(0, '127.0.0.1'), 'listening');
     atEnd(() => [hanging.close(), ...sockets.map((socket) => socket.destroy())]);
@@ -265,7 +265,7 @@ describe('agents go elsewhere', () => {
     await up(new FakeAgent([b, c]), 'up 1 carried');
     const socket = present(b.sockets.links[0], 'its connection');
     const before = socket.bytesWritten;
-    b.clock.advance(beatMsFor(1, TIMES));
+    b.clock.advance(heartbeatIntervalFor(1, TIMES));
     await until('a word', () => socket.bytesWritten > before);
   });
 
@@ -280,8 +280,8 @@ describe('agents go elsewhere', () => {
   test('in time, at any size: before the last ping that they could answer', () => {
     const times = relayTimes(75_000);
     const spreadMs = 75_000 / 3;
-    expect(beatMsFor(10, times) + times.graceMs).toBe(10_000);
-    expect(beatMsFor(1e6, times) + times.graceMs + spreadMs).toBeLessThan(60_000);
+    expect(heartbeatIntervalFor(10, times) + times.graceMs).toBe(10_000);
+    expect(heartbeatIntervalFor(1e6, times) + times.graceMs + spreadMs).toBeLessThan(60_000);
   });
 });
 

@@ -8,7 +8,7 @@ import { RequestAuthenticator } from '../../../src/daemon/http/callers/request-a
 import { LinkAcceptor } from '../../../src/daemon/link/link-acceptor.js';
 import { LinkClient } from '../../../src/daemon/link/link-client.js';
 import { LINK_PATH, LINK_UPGRADE_PROTOCOL } from '../../../src/daemon/link/link-protocol.js';
-import { Guesses } from '../../../src/http/guesses.js';
+import { LoginRateLimiter } from '../../../src/http/guesses.js';
 import { createHostGuard } from '../../../src/http/host-guard.js';
 import { Router } from '../../../src/http/router.js';
 import { HttpServer } from '../../../src/http/server.js';
@@ -54,7 +54,7 @@ async function startMaster(plain: SecurePort['plain'] = 'refused', reconnectJitt
       daemon: 'master',
       clock: systemClock,
       modeOf: () => (plain === 'refused' ? 'demanded' : 'counted'),
-      guesses: new Guesses(),
+      guesses: new LoginRateLimiter(),
     }),
   });
   const { port } = await server.listen({ ip: '127.0.0.1', port: 0 });
@@ -161,7 +161,7 @@ it('ends when the node is revoked', async () => {
   const events = startAgent(port, { keys: ringOf(authority, 'agent', { id }), role: 'master' });
   await until('a frame', () => nodes.length > 0);
   keys.replace({ ...keys.identity, revoked: new Set([id]) });
-  acceptor.dismiss((nodeId) => keys.identity.revoked?.has(nodeId) !== true);
+  acceptor.closeRevoked((nodeId) => keys.identity.revoked?.has(nodeId) !== true);
   await until('the end', () => events.some((event) => event.includes('which was revoked')));
 });
 
@@ -174,7 +174,7 @@ it('is dialled again by all agents over the time that the master asked for', asy
   const ups = () => agents.flat().filter((event) => event === 'up').length;
   await until('all', () => ups() === agents.length);
   const lostMs = performance.now();
-  acceptor.dismiss(() => false);
+  acceptor.closeRevoked(() => false);
   const backMs: number[] = [];
   await until('all again', () => {
     while (backMs.length < ups() - agents.length) backMs.push(performance.now() - lostMs);

@@ -9,7 +9,7 @@ import type { Logger } from '../../../src/base/system/logger.js';
 import { FailedAttempts } from '../../../src/daemon/link/failed-attempts.js';
 import { LinkClient } from '../../../src/daemon/link/link-client.js';
 import { dialLink } from '../../../src/daemon/link/link-dial.js';
-import { RefusedAgents } from '../../../src/daemon/link/refused-agents.js';
+import { RejectedAgentLog } from '../../../src/daemon/link/refused-agents.js';
 import { silentLogger, startServer, until } from '../http/fixture.js';
 
 interface Word {
@@ -99,7 +99,7 @@ test('it waits until every master was tried, wherever it began', () => {
 test('a master says once a minute that agents of another cluster ask to join', () => {
   const clock = new HandClock();
   const { words, logger } = listener();
-  const refused = new RefusedAgents(clock, logger);
+  const refused = new RejectedAgentLog(clock, logger);
   for (clock.ms = 0; clock.ms < 120_000; clock.ms += 1_000) {
     refused.note({ code: 'CLUSTER', message: 'another cluster' }, '10.0.0.1');
     refused.note({ code: 'NOT_LEADER', message: 'not leading' }, '10.0.0.1');

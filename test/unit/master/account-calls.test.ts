@@ -5,38 +5,38 @@ import { MesoError } from '../../../src/base/error.js';
 import { isRejection } from '../../../src/base/rejection.js';
 import { MasterAccounts } from '../../../src/daemon/master/accounts/master-accounts.js';
 import {
-  type AccountDesk,
-  answerAccountCall,
+  type AccountServices,
+  handleAccountCall,
   isAccountCall,
   whoAmI,
 } from '../../../src/daemon/master/http/account-calls.js';
-import type { MasterSite } from '../../../src/daemon/master/http/site.js';
-import { type Caller, NOBODY, SERVICES } from '../../../src/security/caller.js';
-import { createAuthority, createKey, issue, pinOf } from '../../../src/security/certificates/certificate.js';
+import type { MasterHandlerContext } from '../../../src/daemon/master/http/site.js';
+import { type Caller, ANONYMOUS_CALLER, SERVICES_CALLER } from '../../../src/security/caller.js';
+import { createCertificateAuthority, createKey, issueNodeCertificate, pinOf } from '../../../src/security/certificates/certificate.js';
 import { parseAcls } from '../../../src/security/rules/acls.js';
-import { MAX_TICKET_BYTES, readTicket } from '../../../src/security/tickets/tickets.js';
+import { MAX_TICKET_BYTES, verifyTicket } from '../../../src/security/tickets/tickets.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import { validateExtensionCall } from '../../../src/wire/validation/extension-call.js';
 import { MemoryRecordBook } from '../../harness/memory-record-book.js';
 
 const NOW = Date.UTC(2027, 2, 1);
 const clock = { now: () => ({ unixMs: NOW, monotonicMs: NOW }) };
-const authority = createAuthority({ nowMs: NOW });
+const authority = createCertificateAuthority({ nowMs: NOW });
 const root: Caller = { proof: 'ticket', principal: 'root', level: 'admin', isRoot: true };
 const ann: Caller = { proof: 'token', principal: 'ann', level: 'operate' };
 const vic: Caller = { proof: 'token', principal: 'vic', level: 'view' };
 const old: Caller = { proof: 'credentials', principal: 'old' };
 
 let records: MemoryRecordBook;
-let desk: AccountDesk;
-let site: MasterSite;
+let desk: AccountServices;
+let site: MasterHandlerContext;
 
 beforeEach(async () => {
   records = new MemoryRecordBook();
   const accounts = new MasterAccounts({ records, clock, pin: () => pinOf(authority.certificate) });
   const { key, publicKey } = createKey();
   const node = { role: 'master', id: '5f0c1c9a-9a5e-4d5e-8f43-0a1b2c3d4e5f' } as const;
-  const certificate = issue({ authority, publicKey, node, names: [], nowMs: NOW });
+  const certificate = issueNodeCertificate({ authority, publicKey, node, names: [], nowMs: NOW });
   desk = { mode: 'required', accounts, keys: { identity: { key, certificate, authorities: [authority.certificate] } } };
   site = siteWith(desk);
   for (const [name, level] of [
@@ -46,14 +46,14 @@ beforeEach(async () => {
     await answer({ type: 'SET_USER', set_user: { name, create: true, level } }, root);
 });
 
-function siteWith(of: AccountDesk | undefined): MasterSite {
-  return { config: {}, desk: of, clock, view: () => ({ agents: new Map([['a-S1', {}]]) }) } as unknown as MasterSite;
+function siteWith(of: AccountServices | undefined): MasterHandlerContext {
+  return { config: {}, desk: of, clock, view: () => ({ agents: new Map([['a-S1', {}]]) }) } as unknown as MasterHandlerContext;
 }
 
 function answer(call: api.Call, caller: Caller, at = site) {
   expect(validateExtensionCall(call)).toBeUndefined();
   if (!isAccountCall(call)) throw new Error(`${call.type} is about no account`);
-  return answerAccountCall(at, call, caller);
+  return handleAccountCall(at, call, caller);
 }
 
 const createdToken = async (create_token: NonNullable<api.Call['create_token']>, caller: Caller) => {
@@ -77,7 +77,7 @@ describe('who may', () => {
       refusal('forbidden', `ann (operate) may not ${what}: that takes level admin`),
     );
     expect(await answer(call, old)).toMatchObject({ code: 'forbidden' });
-    expect(await answer(call, NOBODY)).toMatchObject({ code: 'unauthenticated' });
+    expect(await answer(call, ANONYMOUS_CALLER)).toMatchObject({ code: 'unauthenticated' });
     expect(await answer(call, root)).toMatchObject({ type: call.type });
   });
 
@@ -117,11 +117,11 @@ describe('who may', () => {
 test('an open cluster has no accounts, and says so', async () => {
   const open = siteWith(undefined);
   for (const call of [{ type: 'LIST_USERS' }, { type: 'GET_TICKET', get_ticket: { agent_id: 'a-S1' } }] as const)
-    expect(await answer(call, NOBODY, open)).toMatchObject({
+    expect(await answer(call, ANONYMOUS_CALLER, open)).toMatchObject({
       code: 'conflict',
       message: expect.any(String) as unknown,
     });
-  expect(whoAmI(open, NOBODY).whoami).toMatchObject({ principal: undefined, security: 'off' });
+  expect(whoAmI(open, ANONYMOUS_CALLER).whoami).toMatchObject({ principal: undefined, security: 'off' });
 });
 
 test('whoever asks hears who they are', () => {
@@ -141,7 +141,7 @@ test('whoever asks hears who they are', () => {
 
 test('whoever asks hears that rules keep them from some tasks', () => {
   const ruled = (acls: unknown, caller: Caller) => {
-    const config = { ...site.config, acls: parseAcls(acls) } as MasterSite['config'];
+    const config = { ...site.config, acls: parseAcls(acls) } as MasterHandlerContext['config'];
     return whoAmI({ ...site, config }, caller).whoami?.ruled === true;
   };
   const notBob = { run_tasks: [{ principals: { values: ['bob'] }, users: { type: 'NONE' } }] };
@@ -149,15 +149,15 @@ test('whoever asks hears that rules keep them from some tasks', () => {
   expect([ruled({}, ann), ruled(notBob, ann), ruled(notBob, bob)]).toEqual([false, false, true]);
   expect(ruled({ permissive: false }, ann)).toBe(true);
   expect(ruled({ permissive: false }, { ...ann, isRoot: true })).toBe(false);
-  expect(ruled({ permissive: false }, SERVICES)).toBe(false);
-  expect(ruled({ permissive: false }, { ...SERVICES, proof: 'token' })).toBe(true);
+  expect(ruled({ permissive: false }, SERVICES_CALLER)).toBe(false);
+  expect(ruled({ permissive: false }, { ...SERVICES_CALLER, proof: 'token' })).toBe(true);
 });
 
 describe('tickets', () => {
   const ticketFor = (agent_id: string, caller: Caller) =>
     answer({ type: 'GET_TICKET', get_ticket: { agent_id } }, caller);
   const read = (text: string, audience: string) =>
-    readTicket(text, { audience, nowMs: NOW, authorities: [authority.certificate] });
+    verifyTicket(text, { audience, nowMs: NOW, authorities: [authority.certificate] });
 
   test('make their bearer known to one agent', async () => {
     const answered = await ticketFor('a-S1', vic);
@@ -169,18 +169,18 @@ describe('tickets', () => {
   });
 
   test('are for somebody; as long as a cluster takes nobody as well, clients hear that they need none', async () => {
-    expect(await ticketFor('a-S1', NOBODY)).toMatchObject({ code: 'unauthenticated' });
+    expect(await ticketFor('a-S1', ANONYMOUS_CALLER)).toMatchObject({ code: 'unauthenticated' });
     const call: api.Call = { type: 'GET_TICKET', get_ticket: { agent_id: 'a-S1' } };
     const optional = siteWith({ ...desk, mode: 'optional' });
-    expect(await answer(call, NOBODY, optional)).toMatchObject({ code: 'conflict' });
-    expect(await answer({ type: 'LIST_USERS' }, NOBODY, optional)).toMatchObject({ code: 'unauthenticated' });
+    expect(await answer(call, ANONYMOUS_CALLER, optional)).toMatchObject({ code: 'conflict' });
+    expect(await answer({ type: 'LIST_USERS' }, ANONYMOUS_CALLER, optional)).toMatchObject({ code: 'unauthenticated' });
   });
 
   test('have room for the most that an account can be bound to, and the longest certificate', async () => {
     const names = Array.from({ length: 8 }, (_, i) => `node-${i}.${'x'.repeat(40)}.example`);
     const { key, publicKey } = createKey();
     const node = { role: 'master', id: '5f0c1c9a-9a5e-4d5e-8f43-0a1b2c3d4e5f' } as const;
-    const certificate = issue({ authority, publicKey, node, names, nowMs: NOW });
+    const certificate = issueNodeCertificate({ authority, publicKey, node, names, nowMs: NOW });
     expect(new X509Certificate(certificate).raw.length).toBeGreaterThan(800);
     const roles = Array.from({ length: 102 }, (_, i) => `roles-${100 + i}`);
     const call: api.Call = { type: 'SET_USER', set_user: { name: 'ann', roles: { names: roles } } };

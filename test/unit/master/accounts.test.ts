@@ -2,11 +2,11 @@
 import { createHmac } from 'node:crypto';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
-import { cleanUpNowAndThen, deleteOutdated } from '../../../src/daemon/master/accounts/clean-up.js';
-import { callerOf } from '../../../src/daemon/master/accounts/kept-accounts.js';
+import { startTokenCleanup, deleteOutdatedTokens } from '../../../src/daemon/master/accounts/clean-up.js';
+import { callerOfAccount } from '../../../src/daemon/master/accounts/kept-accounts.js';
 import { MAX_TOKENS, MAX_USERS, MasterAccounts } from '../../../src/daemon/master/accounts/master-accounts.js';
 import type { NodeRole } from '../../../src/security/identity.js';
-import { type CramAnswer, createChallenge, readCramAnswer } from '../../../src/security/tokens/cram-md5.js';
+import { type CramResponse, createChallenge, parseCramResponse } from '../../../src/security/tokens/cram-md5.js';
 import type { CreatedToken, CreateToken, SetUser } from '../../../src/wire/gen/mesoctl-security.js';
 import { MemoryRecordBook } from '../../harness/memory-record-book.js';
 import { until } from '../../harness/process.mjs';
@@ -46,10 +46,10 @@ const rejected = (code: string, message: RegExp) => ({
 });
 
 describe('tokens for drivers', () => {
-  function answer(principal: string, secret: string): CramAnswer {
+  function answer(principal: string, secret: string): CramResponse {
     const challenge = createChallenge();
     const digest = createHmac('md5', secret).update(challenge).digest('hex');
-    return readCramAnswer(challenge, Buffer.from(`${principal} ${digest}`)) as CramAnswer;
+    return parseCramResponse(challenge, Buffer.from(`${principal} ${digest}`)) as CramResponse;
   }
 
   test('answer a challenge, also with the line end of their file, and count over HTTP', async () => {
@@ -326,9 +326,9 @@ describe('what counts no more goes', () => {
     await create({ user: 'ann', ttl_seconds: 0 });
     const used = await create({ join: 'AGENT', uses: 1, ttl_seconds: 0 });
     await join(used.secret, 'agent');
-    expect(await deleteOutdated(records, nowMs + 11 * HOUR)).toBe(0);
-    expect(await deleteOutdated(records, nowMs + DAY)).toBe(1);
-    expect(await deleteOutdated(records, nowMs + 8 * DAY)).toBe(2);
+    expect(await deleteOutdatedTokens(records, nowMs + 11 * HOUR)).toBe(0);
+    expect(await deleteOutdatedTokens(records, nowMs + DAY)).toBe(1);
+    expect(await deleteOutdatedTokens(records, nowMs + 8 * DAY)).toBe(2);
     expect(accounts.tokens().map(({ user, expires_at }) => [user, expires_at])).toEqual([['ann', undefined]]);
   });
 
@@ -337,7 +337,7 @@ describe('what counts no more goes', () => {
     for (let i = 0; i < 600; i++) await create({ user: 'ann', ttl_seconds: 1 });
     let isLeading = false;
     let asked = 0;
-    const stop = cleanUpNowAndThen({
+    const stop = startTokenCleanup({
       records,
       logger: silentLogger,
       periodMs: 1,
@@ -375,6 +375,6 @@ describe('reserved combinations', () => {
 
   test('treats a bound admin from an earlier version as level operate', () => {
     const stored = { user: { name: 'old', level: 'ADMIN' as const, roles: ['a'] }, account: 'x' };
-    expect(callerOf(stored, 'token')).toMatchObject({ level: 'operate', roles: ['a'] });
+    expect(callerOfAccount(stored, 'token')).toMatchObject({ level: 'operate', roles: ['a'] });
   });
 });

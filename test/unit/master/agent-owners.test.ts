@@ -1,7 +1,7 @@
 // Whoever learns the id of an agent cannot be that agent.
 import { expect, it } from 'vitest';
 import { AgentOwners } from '../../../src/daemon/master/agent-owners.js';
-import { type RecordBook, RecordShelf } from '../../../src/daemon/master/registry/record-book.js';
+import { type RecordStore, RecordCache } from '../../../src/daemon/master/registry/record-book.js';
 import { silentLogger } from '../http/fixture.js';
 import { Harness } from './support/harness.js';
 
@@ -34,7 +34,7 @@ it('does not give the agent at an address to another node that says to be there'
 });
 
 /** Applies changes when it is told to. */
-function bookOf(shelf: RecordShelf, isOpen = { value: true }): RecordBook {
+function bookOf(shelf: RecordCache, isOpen = { value: true }): RecordStore {
   return {
     get: (kind, id) => shelf.get(kind, id),
     all: (kind) => shelf.all(kind),
@@ -48,7 +48,7 @@ function bookOf(shelf: RecordShelf, isOpen = { value: true }): RecordBook {
 }
 
 it('remembers the first owner until it is written down', async () => {
-  const shelf = new RecordShelf();
+  const shelf = new RecordCache();
   const isOpen = { value: false };
   const owners = new AgentOwners(bookOf(shelf, isOpen), silentLogger);
   owners.claim('S0', A);

@@ -1,15 +1,15 @@
 // Large documents: each shows one moment, however long it takes to write and to read; who asks at once shares one.
 import { afterEach, describe, expect, it } from 'vitest';
 import { integer } from '../../../src/daemon/http/legacy-json.js';
-import { Paged, PagedMap, type PageView } from '../../../src/daemon/master/core/model/paged.js';
-import { DocumentDesk, type Writing } from '../../../src/daemon/master/documents/document-desk.js';
-import { Draft } from '../../../src/daemon/master/documents/draft.js';
-import { JsonForm, JsonPages, skeletonOf } from '../../../src/daemon/master/documents/json-parts.js';
-import { PieceStore } from '../../../src/daemon/master/documents/piece-store.js';
-import { Turn } from '../../../src/daemon/master/documents/turn.js';
-import { BodyPart, bytesOf, joinParts } from '../../../src/http/body-parts.js';
+import { PagedItem, PagedMap, type PageView } from '../../../src/daemon/master/core/model/paged.js';
+import { ResponseCache, type IncrementalRender } from '../../../src/daemon/master/documents/document-desk.js';
+import { ResponseBuilder } from '../../../src/daemon/master/documents/draft.js';
+import { JsonEntrySerializer, JsonPages, jsonTemplateOf } from '../../../src/daemon/master/documents/json-parts.js';
+import { ChunkCache } from '../../../src/daemon/master/documents/piece-store.js';
+import { TimeSlice } from '../../../src/daemon/master/documents/turn.js';
+import { BodyPart, byteLengthOfParts, joinParts } from '../../../src/http/body-parts.js';
 
-class Counter extends Paged {
+class Counter extends PagedItem {
   count = 0;
 
   add(): void {
@@ -19,7 +19,7 @@ class Counter extends Paged {
 }
 
 const written: Counter[] = [];
-const COUNTERS = new JsonForm((counter: Counter) => {
+const COUNTERS = new JsonEntrySerializer((counter: Counter) => {
   written.push(counter);
   return [{ count: integer(counter.count) }];
 });
@@ -30,15 +30,15 @@ function bookOf(size: number): PagedMap<Counter> {
   return book;
 }
 
-const listOf = (book: PagedMap<Counter>) => (draft: Draft) =>
-  draft.fill(skeletonOf({ counters: new JsonPages(book.pages, COUNTERS) }));
+const listOf = (book: PagedMap<Counter>) => (draft: ResponseBuilder) =>
+  draft.fill(jsonTemplateOf({ counters: new JsonPages(book.pages, COUNTERS) }));
 const countsIn = (parts: readonly BodyPart[]): number[] =>
   JSON.parse(joinParts(parts).toString()).counters.map(({ count }: Counter) => count);
 
-let desk = new DocumentDesk();
+let desk = new ResponseCache();
 afterEach(() => {
   desk.close();
-  desk = new DocumentDesk();
+  desk = new ResponseCache();
   written.length = 0;
 });
 
@@ -46,7 +46,7 @@ describe('a document', () => {
   it('shows one moment, though it is written over many turns in which all goes on', async () => {
     const book = bookOf(200_000);
     let turns = 0;
-    const write = (draft: Draft) => {
+    const write = (draft: ResponseBuilder) => {
       turns++;
       book.get('0')?.add();
       book.get('199999')?.add();
@@ -83,11 +83,11 @@ describe('a document', () => {
   it('begins a list with what there is, when the first things have nothing to show', async () => {
     const book = bookOf(3);
     book.get('2')?.add();
-    const form = new JsonForm(({ count }: Counter) => (count === 0 ? [] : [{ count: integer(count) }]));
-    const list = (draft: Draft) => draft.fill(skeletonOf({ counters: new JsonPages(book.pages, form) }));
+    const form = new JsonEntrySerializer(({ count }: Counter) => (count === 0 ? [] : [{ count: integer(count) }]));
+    const list = (draft: ResponseBuilder) => draft.fill(jsonTemplateOf({ counters: new JsonPages(book.pages, form) }));
     const parts = await desk.ask('list', list);
     expect(joinParts(parts).toString()).toBe('{"counters":[{"count":1}]}');
-    expect(bytesOf(parts)).toBe('{"counters":[{"count":1}]}'.length);
+    expect(byteLengthOfParts(parts)).toBe('{"counters":[{"count":1}]}'.length);
   });
 
   it('that cannot be written fails for who asked, and nobody else', async () => {
@@ -102,8 +102,8 @@ describe('a document', () => {
 // What comes after the first `yield` is worked out while the cluster goes on.
 describe('a document that takes more than putting pieces together', () => {
   const sumOf = (book: PagedMap<Counter>, onPause = () => {}) =>
-    function* (draft: Draft): Writing {
-      const pages = Array.from(book.pages, (page) => draft.fact(page, COUNTS) ?? []);
+    function* (draft: ResponseBuilder): IncrementalRender {
+      const pages = Array.from(book.pages, (page) => draft.computed(page, COUNTS) ?? []);
       yield;
       let sum = 0;
       for (const counts of pages) {
@@ -155,18 +155,18 @@ describe('a document that takes more than putting pieces together', () => {
 });
 
 describe('what is kept', () => {
-  const fill = (store: PieceStore, book: PagedMap<Counter>, form = COUNTERS) => {
-    const draft = new Draft(store, new Turn(Number.POSITIVE_INFINITY));
-    draft.fill(skeletonOf({ counters: new JsonPages(book.pages, form) }));
+  const fill = (store: ChunkCache, book: PagedMap<Counter>, form = COUNTERS) => {
+    const draft = new ResponseBuilder(store, new TimeSlice(Number.POSITIVE_INFINITY));
+    draft.fill(jsonTemplateOf({ counters: new JsonPages(book.pages, form) }));
     store.noteUse(draft.used);
   };
 
   it('stays within its bound: what was not asked for longest goes', () => {
-    const store = new PieceStore({ keepMs: 60_000, maxBytes: 10_000 });
+    const store = new ChunkCache({ keepMs: 60_000, maxBytes: 10_000 });
     const book = bookOf(500);
     fill(store, book);
     expect(store.bytes).toBe('{"count":0},'.length * 500);
-    const others = new JsonForm((counter: Counter) => [{ other: integer(counter.count) }]);
+    const others = new JsonEntrySerializer((counter: Counter) => [{ other: integer(counter.count) }]);
     fill(store, book, others);
     expect(store.bytes).toBe('{"other":0},'.length * 500);
     written.length = 0;
@@ -179,7 +179,7 @@ describe('what is kept', () => {
   });
 
   it('goes when nobody asks for it any more', async () => {
-    const store = new PieceStore({ keepMs: 20, maxBytes: 1e9 });
+    const store = new ChunkCache({ keepMs: 20, maxBytes: 1e9 });
     fill(store, bookOf(500));
     await expect.poll(() => store.bytes).toBe(0);
     store.close();

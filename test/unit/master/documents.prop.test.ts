@@ -3,23 +3,23 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { stringifyLegacy } from '../../../src/daemon/http/legacy-json.js';
 import type { MasterView } from '../../../src/daemon/master/core/model/view.js';
-import { seenCluster } from '../../../src/daemon/master/core/read/seen-cluster.js';
-import { Eyes } from '../../../src/daemon/master/core/validation/eyes.js';
-import type { Write } from '../../../src/daemon/master/documents/document-desk.js';
-import { Draft } from '../../../src/daemon/master/documents/draft.js';
-import { skeletonOf } from '../../../src/daemon/master/documents/json-parts.js';
+import { filterCluster } from '../../../src/daemon/master/core/read/seen-cluster.js';
+import { ViewAuthorizer } from '../../../src/daemon/master/core/validation/eyes.js';
+import type { RenderFunction } from '../../../src/daemon/master/documents/document-desk.js';
+import { ResponseBuilder } from '../../../src/daemon/master/documents/draft.js';
+import { jsonTemplateOf } from '../../../src/daemon/master/documents/json-parts.js';
 import { wholeMessage } from '../../../src/daemon/master/documents/message-parts.js';
-import { PieceStore } from '../../../src/daemon/master/documents/piece-store.js';
-import { Turn } from '../../../src/daemon/master/documents/turn.js';
-import { isLargeRead, largeAnswer } from '../../../src/daemon/master/http/large-reads.js';
+import { ChunkCache } from '../../../src/daemon/master/documents/piece-store.js';
+import { TimeSlice } from '../../../src/daemon/master/documents/turn.js';
+import { isLargeRead, largeResponseTemplate } from '../../../src/daemon/master/http/large-reads.js';
 import { writeRoles } from '../../../src/daemon/master/http/legacy-roles.js';
 import { describeState } from '../../../src/daemon/master/http/legacy-state.js';
 import { writeSummary } from '../../../src/daemon/master/http/legacy-summary.js';
 import { writeTasks } from '../../../src/daemon/master/http/legacy-tasks.js';
 import { writeListed } from '../../../src/daemon/master/http/listed-reads.js';
-import type { MasterSite } from '../../../src/daemon/master/http/site.js';
+import type { MasterHandlerContext } from '../../../src/daemon/master/http/site.js';
 import { joinParts } from '../../../src/http/body-parts.js';
-import { NOBODY } from '../../../src/security/caller.js';
+import { ANONYMOUS_CALLER } from '../../../src/security/caller.js';
 import type { Approver } from '../../../src/security/rules/approver.js';
 import * as master from '../../../src/wire/gen/master.js';
 import type { MessageFormat } from '../../../src/wire/media-type.js';
@@ -36,9 +36,9 @@ const moves = fc.array(fc.record<Move>({ kind: fc.constantFrom(...MOVE_KINDS), w
   size: 'max',
 });
 
-function siteOf(view: MasterView): MasterSite {
+function siteOf(view: MasterView): MasterHandlerContext {
   const config = { flags: { port: '5050' } };
-  return { view: () => view, masterInfo: view.masterInfo, productVersion: '1.0.0', config } as unknown as MasterSite;
+  return { view: () => view, masterInfo: view.masterInfo, productVersion: '1.0.0', config } as unknown as MasterHandlerContext;
 }
 
 /** Shows where they part: the whole would say nothing. */
@@ -49,7 +49,7 @@ function expectSame(written: string, whole: string): void {
   expect(around(written)).toBe(around(whole));
 }
 
-function checkAnswers(view: MasterView, format: MessageFormat, draft: Draft): void {
+function checkAnswers(view: MasterView, format: MessageFormat, draft: ResponseBuilder): void {
   const get_state = getState(view);
   const { get_agents, get_executors, get_frameworks, get_tasks } = get_state;
   const answers: readonly master.Response[] = [
@@ -61,15 +61,15 @@ function checkAnswers(view: MasterView, format: MessageFormat, draft: Draft): vo
   ];
   for (const answer of answers) {
     if (answer.type === undefined || !isLargeRead(answer.type)) throw new Error(`${answer.type} is small`);
-    const pieces = wholeMessage(format, draft.fill(largeAnswer(view, answer.type, format)));
+    const pieces = wholeMessage(format, draft.fill(largeResponseTemplate(view, answer.type, format)));
     const whole = Buffer.from(encodeMessage(format, master.Response, answer));
     expectSame(joinParts(pieces).toString('latin1'), whole.toString('latin1'));
   }
 }
 
 /** Those that take more than putting pieces together: each time one question of each kind. */
-function checkWorkedOut(view: MasterView, store: PieceStore, time: number): void {
-  const same = (write: Write, whole: unknown) => expectSame(writeNow(write, store).toString(), stringifyLegacy(whole));
+function checkWorkedOut(view: MasterView, store: ChunkCache, time: number): void {
+  const same = (write: RenderFunction, whole: unknown) => expectSame(writeNow(write, store).toString(), stringifyLegacy(whole));
   same((draft) => writeSummary(siteOf(view), draft), describeSummary(siteOf(view)));
   const queries = queriesOf(view);
   const query = new URLSearchParams(queries[time % queries.length]);
@@ -121,7 +121,7 @@ const PARTLY: Approver = {
 const WHOLLY: Approver = { approvesAll: () => false, approves: () => true };
 
 function seenBy(approver: Approver, view: MasterView): MasterView {
-  return seenCluster(view, new Eyes(approver, NOBODY, view));
+  return filterCluster(view, new ViewAuthorizer(approver, ANONYMOUS_CALLER, view));
 }
 
 describe('documents of pieces', () => {
@@ -133,14 +133,14 @@ describe('documents of pieces', () => {
     (_who, see) => {
       fc.assert(
         fc.property(moves, (played) => {
-          const store = new PieceStore();
+          const store = new ChunkCache();
           const world = new World({ allocator: 'hierarchical', stepBudget: 2000 });
           const view = see(world.harness.core.view);
           for (const [time, move] of played.entries()) {
             world.play(move);
             const state = describeState(siteOf(view));
-            const draft = new Draft(store, new Turn(Number.POSITIVE_INFINITY));
-            expectSame(joinParts(draft.fill(skeletonOf(state))).toString(), stringifyLegacy(state));
+            const draft = new ResponseBuilder(store, new TimeSlice(Number.POSITIVE_INFINITY));
+            expectSame(joinParts(draft.fill(jsonTemplateOf(state))).toString(), stringifyLegacy(state));
             for (const format of ['json', 'protobuf'] as const) checkAnswers(view, format, draft);
             checkWorkedOut(view, store, time);
           }

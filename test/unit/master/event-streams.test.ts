@@ -43,9 +43,9 @@ it('readers who count no more are cut, and the core hears of it; frameworks and 
   servers.push(started);
   const answers = await Promise.all(STREAMS.map((_stream, n) => fetch(`${started.url}/stream?n=${n}`)));
   expect(answers.map(({ status }) => status)).toEqual(STREAMS.map(() => 200));
-  streams.cutOthers(() => true);
+  streams.closeRevoked(() => true);
   expect(closed).toEqual([]);
-  streams.cutOthers(({ principal }) => principal !== 'ann');
+  streams.closeRevoked(({ principal }) => principal !== 'ann');
   await until('two are cut', () => streams.size === STREAMS.length - 2);
   expect(closed).toEqual(['operator 0', 'watch 1']);
   await expect(answers[0]?.text()).rejects.toThrow();

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { findThings } from '../../../src/daemon/master/core/read/find.js';
+import { findEntities } from '../../../src/daemon/master/core/read/find.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import { taskInfo } from './support/fake-scheduler.js';
 import { Harness } from './support/harness.js';
@@ -13,7 +13,7 @@ type Found = {
 };
 
 function find(harness: Harness, question: api.Call_Find): Found {
-  const { total, matches = [] } = findThings(harness.core.view, question);
+  const { total, matches = [] } = findEntities(harness.core.view, question);
   const ids = matches.map(
     ({ task, agent, framework, offer, role }) =>
       task?.task_id.value ??

@@ -1,6 +1,6 @@
 // Agents whose machine has run out of something: nothing of them is offered until they say that there is room.
 import { describe, expect, it } from 'vitest';
-import { agentPicture } from '../../../src/daemon/master/core/read/extension.js';
+import { toApiAgent } from '../../../src/daemon/master/core/read/extension.js';
 import { describeAgent } from '../../../src/daemon/master/core/read/v1.js';
 import { realAllocator } from './support/real-allocator.js';
 import { offeredPair, type Pair, runningPair } from './support/scenarios.js';
@@ -26,7 +26,7 @@ describe('a full agent', () => {
     pair.harness.advance(10_000);
     expect(viewOf(pair).offers.size).toBe(0);
     expect(describeAgent(viewOf(pair))).toMatchObject({ active: false, deactivated: false });
-    expect(agentPicture(pair.harness.core.view, pair.agent.id)).toMatchObject({ state: 'DEACTIVATED', full: FULL });
+    expect(toApiAgent(pair.harness.core.view, pair.agent.id)).toMatchObject({ state: 'DEACTIVATED', full: FULL });
   });
 
   it('is offered again when there is room', () => {
@@ -37,6 +37,6 @@ describe('a full agent', () => {
     tell(pair);
     pair.harness.advance(2_000);
     expect(pair.scheduler.types().filter((type) => type === 'OFFERS').length).toBeGreaterThan(offersBefore);
-    expect(agentPicture(pair.harness.core.view, pair.agent.id)).toMatchObject({ state: 'ACTIVE' });
+    expect(toApiAgent(pair.harness.core.view, pair.agent.id)).toMatchObject({ state: 'ACTIVE' });
   });
 });

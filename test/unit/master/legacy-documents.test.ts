@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { handleTasks } from '../../../src/daemon/master/http/legacy-endpoints.js';
 import { writeRoles } from '../../../src/daemon/master/http/legacy-roles.js';
 import { writeSummary } from '../../../src/daemon/master/http/legacy-summary.js';
-import type { MasterSite } from '../../../src/daemon/master/http/site.js';
+import type { MasterHandlerContext } from '../../../src/daemon/master/http/site.js';
 import type { Exchange } from '../../../src/http/exchange.js';
 import { taskInfo } from './support/fake-scheduler.js';
 import { cpusMem, Harness, resource } from './support/harness.js';
@@ -11,9 +11,9 @@ import { getRoles, writeNow } from './support/read-documents.js';
 import { realAllocator } from './support/real-allocator.js';
 import { getFrameworks } from './support/whole-state.js';
 
-function siteOf(harness: Harness): MasterSite {
+function siteOf(harness: Harness): MasterHandlerContext {
   const { view } = harness.core;
-  return { view: () => view, masterInfo: view.masterInfo, config: {} } as unknown as MasterSite;
+  return { view: () => view, masterInfo: view.masterInfo, config: {} } as unknown as MasterHandlerContext;
 }
 
 // Master::ReadOnlyHandler::stateSummary models `frameworks.registered`, and nothing of those that are completed.
@@ -60,7 +60,7 @@ describe('/tasks', () => {
         return [];
       },
     };
-    const site = { documents, leader: () => ({ kind: 'leading' }) } as unknown as MasterSite;
+    const site = { documents, leader: () => ({ kind: 'leading' }) } as unknown as MasterHandlerContext;
     for (const query of ['_=1', 'jsonp=f&_=2', 'limit=5&_=3'])
       await handleTasks(site, { query: new URLSearchParams(query), sendJson() {} } as unknown as Exchange);
     expect(names[1]).toBe(names[0]);

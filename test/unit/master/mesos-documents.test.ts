@@ -4,15 +4,15 @@ import { reject } from '../../../src/base/rejection.js';
 import { describeExecutor, describeTask } from '../../../src/daemon/http/legacy-task.js';
 import { versionJson } from '../../../src/daemon/http/version.js';
 import { taskOf } from '../../../src/daemon/master/core/model/task.js';
-import type { Write } from '../../../src/daemon/master/documents/document-desk.js';
-import { skeletonOf } from '../../../src/daemon/master/documents/json-parts.js';
+import type { RenderFunction } from '../../../src/daemon/master/documents/document-desk.js';
+import { jsonTemplateOf } from '../../../src/daemon/master/documents/json-parts.js';
 import { wholeMessage } from '../../../src/daemon/master/documents/message-parts.js';
-import { type LargeRead, largeAnswer } from '../../../src/daemon/master/http/large-reads.js';
+import { type LargeRead, largeResponseTemplate } from '../../../src/daemon/master/http/large-reads.js';
 import { writeRoles } from '../../../src/daemon/master/http/legacy-roles.js';
 import { describeState } from '../../../src/daemon/master/http/legacy-state.js';
 import { writeSummary } from '../../../src/daemon/master/http/legacy-summary.js';
 import { writeTasks } from '../../../src/daemon/master/http/legacy-tasks.js';
-import type { MasterSite } from '../../../src/daemon/master/http/site.js';
+import type { MasterHandlerContext } from '../../../src/daemon/master/http/site.js';
 import * as master from '../../../src/wire/gen/master.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { encodeJson } from '../../../src/wire/json.js';
@@ -40,15 +40,15 @@ function cluster(info: Partial<mesos.FrameworkInfo> = {}) {
   return { harness, agent, scheduler, offer: scheduler.takeOffer() };
 }
 
-function siteOf({ core: { view } }: Harness): MasterSite {
+function siteOf({ core: { view } }: Harness): MasterHandlerContext {
   const site = { view: () => view, masterInfo: view.masterInfo, productVersion: '1.0.0+04bc7ee', config: {} };
-  return site as unknown as MasterSite;
+  return site as unknown as MasterHandlerContext;
 }
 
-const text = (write: Write) => writeNow(write).toString();
-const stateText = (harness: Harness) => text((draft) => draft.fill(skeletonOf(describeState(siteOf(harness)))));
+const text = (write: RenderFunction) => writeNow(write).toString();
+const stateText = (harness: Harness) => text((draft) => draft.fill(jsonTemplateOf(describeState(siteOf(harness)))));
 const v1Text = ({ core }: Harness, type: LargeRead) =>
-  text((draft) => wholeMessage('json', draft.fill(largeAnswer(core.view, type, 'json'))));
+  text((draft) => wholeMessage('json', draft.fill(largeResponseTemplate(core.view, type, 'json'))));
 
 /** Returns the keys whose numbers have no fraction. */
 function integerKeys(json: string): readonly string[] {
@@ -104,7 +104,7 @@ describe('legacy documents', () => {
     const command = { value: 'echo "Infinity" NaN' };
     const health_check: mesos.HealthCheck = { type: 'COMMAND', command, timeout_seconds: Number.POSITIVE_INFINITY };
     const task = describeTask({ ...taskOf(taskInfo(offer, 't1'), { value: scheduler.id }), health_check }, 'web');
-    const written = text((draft) => draft.fill(skeletonOf({ ...describeState(siteOf(harness)), task })));
+    const written = text((draft) => draft.fill(jsonTemplateOf({ ...describeState(siteOf(harness)), task })));
     expect(JSON.parse(written).task.health_check).toMatchObject({ command, timeout_seconds: 'Infinity' });
   });
 

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { Timers } from '../../../src/base/timers.js';
-import { LOT } from '../../../src/daemon/link/registration-line.js';
+import { BATCH_LIMIT } from '../../../src/daemon/link/registration-line.js';
 import type { MasterEvent } from '../../../src/daemon/master/core/protocol.js';
 import { MAX_STEP_EVENTS } from '../../../src/daemon/master/event-loop.js';
 import { AllocationSchedule } from '../../../src/offers/allocator/allocation-schedule.js';
-import { NOBODY } from '../../../src/security/caller.js';
+import { ANONYMOUS_CALLER } from '../../../src/security/caller.js';
 import { BookkeepingAllocator } from './support/bookkeeping-allocator.js';
 import { taskInfo } from './support/fake-scheduler.js';
 import { Harness, resource } from './support/harness.js';
@@ -37,7 +37,7 @@ describe('when resources are offered', () => {
     const usual = offersOfStep([{ kind: 'registry-applied', changeId, results: [{ ok: true }] }]);
     const crowded = offersOfStep(ticks(MAX_STEP_EVENTS));
     // Agents that return come in lots, and are offered as fast.
-    expect(crowded).toBeGreaterThanOrEqual(LOT.count);
+    expect(crowded).toBeGreaterThanOrEqual(BATCH_LIMIT.count);
     expect(crowded).toBeLessThan(usual / 4);
     expect(offersOfStep(ticks(MAX_STEP_EVENTS - 1))).toBe(400 - usual - crowded);
   });
@@ -225,7 +225,7 @@ describe('back-pressure', () => {
     // All before the first is answered.
     const calls = Array.from({ length: 65 }, () => ({
       kind: 'scheduler-call' as const,
-      caller: NOBODY,
+      caller: ANONYMOUS_CALLER,
       requestId: harness.newId(),
       streamId,
       call: { framework_id: info.id, type: 'RECONCILE' as const, reconcile: {} },

@@ -1,9 +1,9 @@
 // Books in pages: the same order as a map's, and a change is seen on the page of what changed.
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { Paged, PagedMap, type PageView } from '../../../src/daemon/master/core/model/paged.js';
+import { PagedItem, PagedMap, type PageView } from '../../../src/daemon/master/core/model/paged.js';
 
-class Thing extends Paged {
+class Thing extends PagedItem {
   constructor(readonly name: string) {
     super();
   }

@@ -2,9 +2,9 @@ import { describe, expect, test } from 'vitest';
 import type { Instant } from '../../../src/base/clock.js';
 import { MesoError } from '../../../src/base/error.js';
 import { RaftRegistry, type RegistryMember } from '../../../src/daemon/master/registry/raft-registry.js';
-import { isLossOfOffice } from '../../../src/daemon/master/registry/registry.js';
+import { isLeadershipLost } from '../../../src/daemon/master/registry/registry.js';
 import { encodeResults } from '../../../src/daemon/master/registry/registry-codec.js';
-import type { LeadershipPicture } from '../../../src/raft/node/protocol.js';
+import type { LeadershipView } from '../../../src/raft/node/protocol.js';
 import { MemoryRegistryStore } from '../../harness/memory-registry.js';
 import { encodeRegistryState } from '../../harness/registry-state.js';
 
@@ -60,7 +60,7 @@ class Rig {
 
   picture(role: 'leader' | 'follower', term: number): void {
     const leader = role === 'leader' ? 'id1' : undefined;
-    const picture: LeadershipPicture = {
+    const picture: LeadershipView = {
       ...{ term, role, leader, isReady: true },
       ...{ memberId: 'id1', clusterId: 'c1', voters: 3, notice: undefined },
     };
@@ -118,7 +118,7 @@ describe('RaftRegistry', () => {
     rig.passMs(20_000);
     entry.fail(unknown());
     expect(await failure).toMatchObject({ code: 'TIMEOUT', message: expect.stringContaining('within 20 s') });
-    expect(isLossOfOffice(await failure)).toBe(false);
+    expect(isLeadershipLost(await failure)).toBe(false);
   });
 
   test('a timer that ends a fraction of a millisecond early makes no loss of office of it', async () => {
@@ -157,7 +157,7 @@ describe('RaftRegistry', () => {
     rig.passMs(20_000);
     rig.picture('follower', 4);
     entry.fail(unknown());
-    expect(isLossOfOffice(await failure)).toBe(true);
+    expect(isLeadershipLost(await failure)).toBe(true);
     expect(rig.fatal).toEqual([]);
   });
 

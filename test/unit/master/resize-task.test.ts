@@ -1,7 +1,7 @@
 // RESIZE_TASK: what a task gets more is in the books before its agent hears of it, what it gives back is there until the agent has it.
 
 import { describe, expect, it } from 'vitest';
-import { NOBODY } from '../../../src/security/caller.js';
+import { ANONYMOUS_CALLER } from '../../../src/security/caller.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import type { FakeAgent } from './support/fake-agent.js';
@@ -30,7 +30,7 @@ function ask(harness: Harness, call: Partial<api.Call_ResizeTask>) {
   harness.send({
     kind: 'extension-call',
     requestId,
-    caller: NOBODY,
+    caller: ANONYMOUS_CALLER,
     call: { type: 'RESIZE_TASK', resize_task: { ...TASK, ...call } },
   });
   return () => harness.outcome(requestId);

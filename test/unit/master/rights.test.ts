@@ -2,8 +2,8 @@
 
 import { describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
-import { rightsComplaint } from '../../../src/daemon/master/core/validation/rights.js';
-import type { Caller, Level } from '../../../src/security/caller.js';
+import { authorizeLaunch } from '../../../src/daemon/master/core/validation/rights.js';
+import type { Caller, AccessLevel } from '../../../src/security/caller.js';
 import { parseAcls } from '../../../src/security/rules/acls.js';
 import type { Approver } from '../../../src/security/rules/approver.js';
 import { createApprover } from '../../../src/security/rules/create-approver.js';
@@ -22,7 +22,7 @@ const ACCOUNTS = createApprover({ hasAccounts: true });
 const OLD: Caller = { proof: 'credentials', principal: 'old' };
 const FW: Caller = account('fw', 'framework', { roles: ['web'], runAs: ['www'] });
 
-function account(principal: string, level: Level, more: Partial<Caller> = {}): Caller {
+function account(principal: string, level: AccessLevel, more: Partial<Caller> = {}): Caller {
   return { proof: 'token', principal, level, ...more };
 }
 
@@ -63,7 +63,7 @@ describe('a refusal of task launch', () => {
   ])('for its user says: %s', (hint, more) => {
     const task = { name: 't', task_id: { value: 't' }, agent_id: { value: 'S' }, command: {}, ...more };
     const info = { name: 'launch', user: 'ann', labels };
-    expect(rightsComplaint(ACCOUNTS, FW, { info, task, role: 'web' })).toContain(hint);
+    expect(authorizeLaunch(ACCOUNTS, FW, { info, task, role: 'web' })).toContain(hint);
   });
 });
 

@@ -3,8 +3,8 @@ import { inspect } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { describeCalls } from '../../../src/daemon/master/core/read/framework-calls.js';
-import { seenCluster } from '../../../src/daemon/master/core/read/seen-cluster.js';
-import { Eyes } from '../../../src/daemon/master/core/validation/eyes.js';
+import { filterCluster } from '../../../src/daemon/master/core/read/seen-cluster.js';
+import { ViewAuthorizer } from '../../../src/daemon/master/core/validation/eyes.js';
 import type { Caller } from '../../../src/security/caller.js';
 import { parseAcls } from '../../../src/security/rules/acls.js';
 import type { Approver } from '../../../src/security/rules/approver.js';
@@ -41,7 +41,7 @@ function twoFrameworks(approver: Approver, watch: (harness: Harness) => void = (
 
 function seenBy(who: Caller, harness: Harness, approver: Approver) {
   const { view } = harness.core;
-  return seenCluster(view, new Eyes(approver, who, view));
+  return filterCluster(view, new ViewAuthorizer(approver, who, view));
 }
 
 describe('a framework', () => {

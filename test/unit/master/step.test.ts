@@ -4,18 +4,18 @@ import { Timers } from '../../../src/base/timers.js';
 import { MAX_CHANNELS_PER_CONNECTION } from '../../../src/daemon/master/core/limits.js';
 import { BoundedHistory, trimOldest } from '../../../src/daemon/master/core/model/bounded-history.js';
 import { sameMessage } from '../../../src/daemon/master/core/model/equality.js';
-import { Jobs } from '../../../src/daemon/master/core/step/jobs.js';
+import { IncrementalWork } from '../../../src/daemon/master/core/step/jobs.js';
 import { Outbox } from '../../../src/daemon/master/core/step/outbox.js';
 import { nextPeriodMs } from '../../../src/daemon/master/core/step/periodic.js';
 import { RegistryChanges } from '../../../src/daemon/master/core/step/registry-changes.js';
 import { RemovalLimiter } from '../../../src/daemon/master/core/step/removal-limiter.js';
-import { Turns } from '../../../src/daemon/master/core/step/turns.js';
-import { NOBODY } from '../../../src/security/caller.js';
+import { KeyedQueue } from '../../../src/daemon/master/core/step/turns.js';
+import { ANONYMOUS_CALLER } from '../../../src/security/caller.js';
 import { Harness } from './support/harness.js';
 
 describe('Turns', () => {
   it('run one at a time for each key, in order', () => {
-    const turns = new Turns();
+    const turns = new KeyedQueue();
     const log: string[] = [];
     const ends: (() => void)[] = [];
     for (const name of ['a1', 'a2'])
@@ -39,7 +39,7 @@ describe('Turns', () => {
 
 describe('Jobs', () => {
   it('run in order, cut at the budget', () => {
-    const jobs = new Jobs();
+    const jobs = new IncrementalWork();
     const log: string[] = [];
     function* work(name: string, units: number): Generator<void, void> {
       for (let i = 0; i < units; i++) {
@@ -57,7 +57,7 @@ describe('Jobs', () => {
   });
 
   it('may add jobs while they run', () => {
-    const jobs = new Jobs();
+    const jobs = new IncrementalWork();
     let ran = false;
     function* inner(): Generator<void, void> {
       ran = true;
@@ -144,7 +144,7 @@ describe('small parts', () => {
     const harness = new Harness();
     const events = Array.from({ length: MAX_CHANNELS_PER_CONNECTION + 1 }, (_, channel) => ({
       kind: 'agent-frame' as const,
-      caller: NOBODY,
+      caller: ANONYMOUS_CALLER,
       connectionId: 1,
       channel,
       remoteIp: '127.0.0.1',

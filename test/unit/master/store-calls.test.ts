@@ -1,10 +1,10 @@
 // Who may use which namespace of the store, and what schedulers may do by a lease.
 import { expect, test } from 'vitest';
 import { type Rejection, reject } from '../../../src/base/rejection.js';
-import type { MasterSite } from '../../../src/daemon/master/http/site.js';
-import { answerStoreCall, isStoreCall, refusalByLease } from '../../../src/daemon/master/http/store-calls.js';
+import type { MasterHandlerContext } from '../../../src/daemon/master/http/site.js';
+import { handleStoreCall, isStoreCall, checkSchedulerLease } from '../../../src/daemon/master/http/store-calls.js';
 import type { Exchange } from '../../../src/http/exchange.js';
-import { type Caller, NOBODY, SERVICES } from '../../../src/security/caller.js';
+import { type Caller, ANONYMOUS_CALLER, SERVICES_CALLER } from '../../../src/security/caller.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import type * as registry from '../../../src/wire/gen/mesoctl-registry.js';
 
@@ -23,7 +23,7 @@ class Asked {
     } as unknown as Exchange;
   }
 
-  site(isSecured: boolean): MasterSite {
+  site(isSecured: boolean): MasterHandlerContext {
     const store = {
       write: (_: unknown, writer: registry.StoreWriter) => {
         this.writer = writer;
@@ -31,25 +31,25 @@ class Asked {
       },
       isCurrentLease: ({ token }: { token: number }) => this.leases.get(String(token)) ?? false,
     };
-    return { store, desk: isSecured ? {} : undefined } as unknown as MasterSite;
+    return { store, desk: isSecured ? {} : undefined } as unknown as MasterHandlerContext;
   }
 
   write(namespace: string, isSecured = true): Promise<api.Response | undefined> {
     const call: api.Call = { type: 'STORE_WRITE', store_write: { namespace, changes: [{ key: 'k', delete: true }] } };
     if (!isStoreCall(call)) throw new Error('it is one');
-    return answerStoreCall(this.site(isSecured), { exchange: this.exchange, call, format: 'json' });
+    return handleStoreCall(this.site(isSecured), { exchange: this.exchange, call, format: 'json' });
   }
 }
 
 const ann: Caller = { proof: 'token', principal: 'ann', level: 'operate' };
-const impostor: Caller = { proof: 'token', principal: SERVICES.principal, level: 'operate' };
+const impostor: Caller = { proof: 'token', principal: SERVICES_CALLER.principal, level: 'operate' };
 
 test.each<[string, Caller, string, boolean, registry.StoreWriter]>([
   ['an account, as its own', ann, 'n', true, { principal: 'ann' }],
   ['an admin, everything', { ...ann, level: 'admin' }, 'services', true, { principal: 'ann', may_all: true }],
-  ['services, their own', SERVICES, 'services', true, { principal: SERVICES.principal, may_all: true }],
-  ['services, others as anybody', SERVICES, 'n', true, { principal: SERVICES.principal }],
-  ['anybody of an open cluster', NOBODY, 'services', false, { principal: undefined }],
+  ['services, their own', SERVICES_CALLER, 'services', true, { principal: SERVICES_CALLER.principal, may_all: true }],
+  ['services, others as anybody', SERVICES_CALLER, 'n', true, { principal: SERVICES_CALLER.principal }],
+  ['anybody of an open cluster', ANONYMOUS_CALLER, 'services', false, { principal: undefined }],
 ])('writes: %s', async (_who, caller, namespace, isSecured, writer) => {
   const asked = new Asked(caller);
   expect(await asked.write(namespace, isSecured)).toEqual({ type: 'STORE_WRITE', store_written: { revision: 7 } });
@@ -76,7 +76,7 @@ test('only the payload of its type counts, others were never validated', async (
       store_write: { namespace, changes: [{ key: 'k', delete: true }] },
     };
     if (!isStoreCall(call)) throw new Error('it is one');
-    return answerStoreCall(asked.site(true), { exchange: asked.exchange, call, format: 'json' });
+    return handleStoreCall(asked.site(true), { exchange: asked.exchange, call, format: 'json' });
   };
   expect(await ask('n')).toEqual({ type: 'STORE_WRITE', store_written: { revision: 7 } });
   expect(await ask('services')).toBeUndefined();
@@ -94,7 +94,7 @@ test('a lease that somebody else has taken is a refusal, at once where that is k
   const judge = (id: string | undefined, known: boolean | Promise<boolean | Rejection>) => {
     const asked = new Asked(ann, id === undefined ? {} : { 'mesoctl-lease': id });
     asked.leases.set('5', known);
-    return refusalByLease(asked.site(true), asked.exchange);
+    return checkSchedulerLease(asked.site(true), asked.exchange);
   };
   const gone = { code: 'conflict', message: 'The lease n/l/5 has gone to somebody else' };
   expect(judge(undefined, false)).toBeUndefined();

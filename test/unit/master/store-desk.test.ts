@@ -2,12 +2,12 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
 import { isRejection, type Rejection } from '../../../src/base/rejection.js';
-import type { StoreDesk } from '../../../src/daemon/master/store/store-desk.js';
-import { WriteRates } from '../../../src/daemon/master/store/write-rates.js';
+import type { StoreService } from '../../../src/daemon/master/store/store-desk.js';
+import { WriteRateLimiter } from '../../../src/daemon/master/store/write-rates.js';
 import { SimulatedCluster } from './support/simulated-masters.js';
 
 let cluster: SimulatedCluster;
-let desk: StoreDesk;
+let desk: StoreService;
 beforeEach(async () => {
   vi.useFakeTimers();
   cluster = new SimulatedCluster(seededRandom(1), 1);
@@ -20,7 +20,7 @@ beforeEach(async () => {
         await cluster.pause(10);
       }
     })(),
-  )) as StoreDesk;
+  )) as StoreService;
 });
 afterEach(() => {
   cluster.close();
@@ -101,7 +101,7 @@ test('a lease of an earlier term makes room too, though nobody asks for it', asy
 });
 
 test('a namespace has so many writes and bytes a second, four seconds in advance', () => {
-  const rates = new WriteRates();
+  const rates = new WriteRateLimiter();
   const small = { bytes: 10, changes: 1 };
   const admitted = (namespace: string, what: typeof small, nowMs: number) => {
     let count = 0;

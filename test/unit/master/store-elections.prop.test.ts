@@ -5,7 +5,7 @@ import { MesoError } from '../../../src/base/error.js';
 import { seededRandom } from '../../../src/base/random.js';
 import { isRejection, type Rejection } from '../../../src/base/rejection.js';
 import { systemClock } from '../../../src/base/system/clock.js';
-import { type Lease, takeLease } from '../../../src/client/lease.js';
+import { type Lease, acquireLease } from '../../../src/client/lease.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import { commitSeed } from '../../harness/commit-seed.js';
 import { budgetedRuns } from '../../harness/random-budget.js';
@@ -83,7 +83,7 @@ async function hold(cluster: SimulatedCluster, holder: string, history: History)
   for (;;) {
     const line = new Line(cluster);
     const source = { client: line, clock: systemClock, namespace: NAMESPACE };
-    const lease = await takeLease(source, 'leader', { holder, ttlMs: TTL_MS, value: holder });
+    const lease = await acquireLease(source, 'leader', { holder, ttlMs: TTL_MS, value: holder });
     for (const [name, { id, lost }] of history.holders)
       if (!lost.aborted) throw new Error(`${name} has ${id}, and ${holder} has ${lease.id}`);
     history.holders.set(holder, lease);

@@ -6,7 +6,7 @@ import { CompletedTasks } from '../../../src/daemon/master/core/model/completed-
 import { PagedMap } from '../../../src/daemon/master/core/model/paged.js';
 import { TaskRecord } from '../../../src/daemon/master/core/model/task.js';
 import type { MasterView } from '../../../src/daemon/master/core/model/view.js';
-import { DocumentDesk } from '../../../src/daemon/master/documents/document-desk.js';
+import { ResponseCache } from '../../../src/daemon/master/documents/document-desk.js';
 import { writeTasks } from '../../../src/daemon/master/http/legacy-tasks.js';
 import { joinParts } from '../../../src/http/body-parts.js';
 import { Resources } from '../../../src/offers/resources/resources.js';
@@ -59,7 +59,7 @@ describe('/tasks', () => {
     'task_id=t5&framework_id=three',
   ])('are the tasks asked for, in order: %s', async (text) => {
     const query = new URLSearchParams(text);
-    const desk = new DocumentDesk();
+    const desk = new ResponseCache();
     const written = joinParts(await desk.ask(text, (draft) => writeTasks(view, query, draft))).toString();
     desk.close();
     // To show how thousands of tasks differ would take minutes.

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { NOBODY } from '../../../src/security/caller.js';
+import { ANONYMOUS_CALLER } from '../../../src/security/caller.js';
 import { taskInfo } from './support/fake-scheduler.js';
 import { cpusMem, Harness } from './support/harness.js';
 import { offeredPair, PARTITION_AWARE, runningPair } from './support/scenarios.js';
@@ -261,7 +261,7 @@ describe('RECONCILE', () => {
     const { streamId } = scheduler;
     const call = { type: 'RECONCILE' as const, framework_id: { value: scheduler.id }, reconcile: {} };
     const first = harness.core.step(
-      [{ kind: 'scheduler-call', requestId, streamId, caller: NOBODY, call }],
+      [{ kind: 'scheduler-call', requestId, streamId, caller: ANONYMOUS_CALLER, call }],
       harness.now(),
     );
     expect(first.filter(({ kind }) => kind === 'scheduler-event')).toHaveLength(2);
@@ -275,7 +275,7 @@ describe('RECONCILE', () => {
       ['f', 'TASK_FAILED'],
     ]);
     const again = harness.core.step(
-      [{ kind: 'scheduler-call', requestId: 10_001, streamId, caller: NOBODY, call }],
+      [{ kind: 'scheduler-call', requestId: 10_001, streamId, caller: ANONYMOUS_CALLER, call }],
       harness.now(),
     );
     expect(again.filter(({ kind }) => kind === 'scheduler-event')).toHaveLength(2);
@@ -290,7 +290,7 @@ describe('RECONCILE', () => {
     const call = { type: 'RECONCILE' as const, framework_id: { value: scheduler.id }, reconcile: {} };
     const events = Array.from({ length: 65 }, () => harness.newId()).map((requestId) => ({
       kind: 'scheduler-call' as const,
-      caller: NOBODY,
+      caller: ANONYMOUS_CALLER,
       requestId,
       streamId,
       call,

@@ -5,20 +5,20 @@ import { isRejection } from '../../../src/base/rejection.js';
 import { RequestAuthenticator } from '../../../src/daemon/http/callers/request-authenticator.js';
 import { MasterAccounts } from '../../../src/daemon/master/accounts/master-accounts.js';
 import { createTokenReaders } from '../../../src/daemon/master/callers/token-readers.js';
-import { Guesses } from '../../../src/http/guesses.js';
-import { createAuthority, createKey, issue } from '../../../src/security/certificates/certificate.js';
-import { issueTicket, MASTERS } from '../../../src/security/tickets/tickets.js';
+import { LoginRateLimiter } from '../../../src/http/guesses.js';
+import { createCertificateAuthority, createKey, issueNodeCertificate } from '../../../src/security/certificates/certificate.js';
+import { issueTicket, MASTERS_AUDIENCE } from '../../../src/security/tickets/tickets.js';
 import { MemoryRecordBook } from '../../harness/memory-record-book.js';
 
 const NOW = Date.UTC(2027, 2, 1);
 let nowMs = NOW;
 const clock = { now: () => ({ unixMs: nowMs, monotonicMs: nowMs }) };
-const authority = createAuthority({ nowMs: NOW });
+const authority = createCertificateAuthority({ nowMs: NOW });
 const { key, publicKey } = createKey();
 const node = { role: 'master', id: '5f0c1c9a-9a5e-4d5e-8f43-0a1b2c3d4e5f' } as const;
 const identity = {
   key,
-  certificate: issue({ authority, publicKey, node, names: [], nowMs: NOW }),
+  certificate: issueNodeCertificate({ authority, publicKey, node, names: [], nowMs: NOW }),
   authorities: [authority.certificate],
 };
 
@@ -27,7 +27,7 @@ const authenticator = new RequestAuthenticator({
   daemon: 'master',
   clock,
   modeOf: () => 'demanded',
-  guesses: new Guesses(),
+  guesses: new LoginRateLimiter(),
   tokens: createTokenReaders({ accounts, keys: { identity } }),
 });
 
@@ -71,7 +71,7 @@ test('a token counts as Bearer, and as the secret of its own user; an expired on
 test('a ticket for the masters counts, one for an agent does not', async () => {
   nowMs = NOW;
   const root = { proof: 'ticket', principal: 'root', level: 'admin', isRoot: true } as const;
-  const { ticket } = await issueTicket(root, { audience: MASTERS, identity, nowMs });
+  const { ticket } = await issueTicket(root, { audience: MASTERS_AUDIENCE, identity, nowMs });
   expect(await ask(`Bearer ${ticket}`)).toMatchObject(root);
   const forAgent = await issueTicket(root, { audience: 'a-S1', identity, nowMs });
   expect(await ask(`Bearer ${forAgent.ticket}`)).toContain('for somebody else');
@@ -90,7 +90,7 @@ test('a ticket follows the account that it was issued for, and is revoked with i
   const created = await accounts.createToken({ user: 'eve' }, 'root');
   if (isRejection(created)) throw new Error(created.message);
   const eve = { proof: 'token', principal: 'eve', level: 'operate', credential: created.token.id } as const;
-  const { ticket } = await issueTicket(eve, { audience: MASTERS, identity, nowMs });
+  const { ticket } = await issueTicket(eve, { audience: MASTERS_AUDIENCE, identity, nowMs });
   await accounts.setUser({ name: 'eve', level: 'VIEW' }, 'root');
   expect(await ask(`Bearer ${ticket}`)).toMatchObject({ principal: 'eve', level: 'view' });
   await accounts.deleteUser('eve');

@@ -1,16 +1,16 @@
 // Schedulers that come between two leaders wait for the next, and not for long.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { afterVacancy } from '../../../src/daemon/master/http/leader-only.js';
+import { withLeaderWait } from '../../../src/daemon/master/http/leader-only.js';
 import type { RegistryLeadership } from '../../../src/daemon/master/registry/registry.js';
-import { MAX_VACANCY_MS, Vacancy } from '../../../src/daemon/master/vacancy.js';
-import { OPEN } from '../../../src/http/access.js';
+import { MAX_LEADERLESS_WAIT_MS, LeaderlessWait } from '../../../src/daemon/master/vacancy.js';
+import { PUBLIC_ACCESS } from '../../../src/http/access.js';
 import type { Exchange } from '../../../src/http/exchange.js';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 class Master {
-  readonly vacancy = new Vacancy();
+  readonly vacancy = new LeaderlessWait();
   handled = 0;
 
   constructor(...kinds: readonly RegistryLeadership['kind'][]) {
@@ -18,16 +18,16 @@ class Master {
   }
 
   ask(streamId?: string): this {
-    const route = { methods: ['POST'], access: OPEN, handle: () => void this.handled++ } as const;
+    const route = { methods: ['POST'], access: PUBLIC_ACCESS, handle: () => void this.handled++ } as const;
     const exchange: Pick<Exchange, 'header'> = { header: () => streamId };
-    void afterVacancy({ vacancy: () => this.vacancy.end }, route).handle(exchange as Exchange);
+    void withLeaderWait({ vacancy: () => this.vacancy.end }, route).handle(exchange as Exchange);
     return this;
   }
 }
 
 test.each(['leading', 'following'] as const)('a subscription waits until this master is %s', async (kind) => {
   const master = new Master('following', 'none', 'recovering').ask();
-  await vi.advanceTimersByTimeAsync(MAX_VACANCY_MS / 2);
+  await vi.advanceTimersByTimeAsync(MAX_LEADERLESS_WAIT_MS / 2);
   expect(master.handled).toBe(0);
   master.vacancy.onLeadership(kind);
   await vi.advanceTimersByTimeAsync(1);
@@ -37,7 +37,7 @@ test.each(['leading', 'following'] as const)('a subscription waits until this ma
 
 test('when no leader comes it is answered, and later ones at once', async () => {
   const master = new Master('leading', 'none').ask();
-  await vi.advanceTimersByTimeAsync(MAX_VACANCY_MS);
+  await vi.advanceTimersByTimeAsync(MAX_LEADERLESS_WAIT_MS);
   expect(master.handled).toBe(1);
   master.vacancy.onLeadership('none');
   expect(master.ask().handled).toBe(2);

@@ -2,7 +2,7 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
-import type { TabAccess } from '../../../src/daemon/master/views/tab-access.js';
+import type { WebUiAccess } from '../../../src/daemon/master/views/tab-access.js';
 import { ViewsThread } from '../../../src/daemon/master/views/views-thread.js';
 import type { Caller } from '../../../src/security/caller.js';
 import { silentLogger } from '../http/fixture.js';
@@ -18,11 +18,11 @@ it('a page whose user was deleted is closed at once, whether or not its browser 
   endings.push(() => master.close());
   const deleted = new Set<string>();
   let tell: () => void = () => undefined;
-  const access: TabAccess = {
+  const access: WebUiAccess = {
     authorities: [],
     ticketFor: async () => ({ authorization: 'Bearer x' }),
     sightOf: () => '',
-    stillCounts: ({ principal = '' }) => !deleted.has(principal),
+    isStillValid: ({ principal = '' }) => !deleted.has(principal),
     onChange(listener) {
       tell = listener;
       return () => undefined;

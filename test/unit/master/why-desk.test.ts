@@ -1,10 +1,10 @@
 // How the shell asks the allocator why: in slices with turns between them, one question at a time, in a bounded line.
 import { describe, expect, it } from 'vitest';
-import { createWhyDesk, type WhySite } from '../../../src/daemon/master/http/why.js';
-import type { Answer, Explanation } from '../../../src/offers/explain/answer.js';
+import { createWhyHandler, type WhyContext } from '../../../src/daemon/master/http/why.js';
+import type { ExplainResult, IncrementalExplain } from '../../../src/offers/explain/answer.js';
 import { Harness } from './support/harness.js';
 
-const ANSWER: Answer = {
+const ANSWER: ExplainResult = {
   summary: 'Nothing.',
   firstStep: 'Wait.',
   commands: [],
@@ -17,7 +17,7 @@ const PIECES = 1_000;
 const nobodyLeft = () => false;
 
 /** Every look at the clock takes a millisecond; an explanation has PIECES pieces. */
-class Site implements WhySite {
+class Site implements WhyContext {
   nowMs = 0;
   kind: 'leading' | 'recovering' = 'leading';
   /** Explanations begun, and pieces of all of them with whether others could act before each. */
@@ -26,11 +26,11 @@ class Site implements WhySite {
   harness = new Harness();
 
   readonly clock = { now: () => ({ monotonicMs: ++this.nowMs, unixMs: this.nowMs }) };
-  leader = () => ({ kind: this.kind, term: 1, clusterId: 'c' }) as ReturnType<WhySite['leader']>;
+  leader = () => ({ kind: this.kind, term: 1, clusterId: 'c' }) as ReturnType<WhyContext['leader']>;
   view = () => this.harness.core.view;
   explainInSlices = () => this.#work();
 
-  *#work(): Explanation {
+  *#work(): IncrementalExplain {
     this.begun++;
     for (let piece = 0; piece < PIECES; piece++) this.pieces.push((yield) !== undefined);
     return ANSWER;
@@ -47,7 +47,7 @@ describe('the desk where WHY is answered', () => {
       if (!isDone) setImmediate(count);
     };
     setImmediate(count);
-    const answer = await createWhyDesk()(site, {}, nobodyLeft);
+    const answer = await createWhyHandler()(site, {}, nobodyLeft);
     isDone = true;
     expect(answer).toMatchObject({ summary: 'Nothing.' });
     const slices = site.pieces.filter((isResumed) => isResumed).length;
@@ -58,7 +58,7 @@ describe('the desk where WHY is answered', () => {
 
   it('answers one after the other and refuses what is too much', async () => {
     const site = new Site();
-    const ask = createWhyDesk();
+    const ask = createWhyHandler();
     const asked = Array.from({ length: 40 }, () => ask(site, {}, nobodyLeft));
     await asked[0];
     expect(site.begun).toBeLessThanOrEqual(2);
@@ -74,7 +74,7 @@ describe('the desk where WHY is answered', () => {
     ['another term began', 'unavailable', /leader changed/, (site: Site) => (site.harness = new Harness())],
   ])('gives up when %s', async (_, code, message, change) => {
     const site = new Site();
-    const answer = createWhyDesk()(site, {}, nobodyLeft);
+    const answer = createWhyHandler()(site, {}, nobodyLeft);
     setImmediate(() => change(site));
     expect(await answer).toMatchObject({ code, message: expect.stringMatching(message) });
     expect(site.pieces.length).toBeLessThan(PIECES);
@@ -82,7 +82,7 @@ describe('the desk where WHY is answered', () => {
 
   it('gives up what nobody waits for, and goes on with the next', async () => {
     const site = new Site();
-    const ask = createWhyDesk();
+    const ask = createWhyHandler();
     const [left, other] = [ask(site, {}, () => site.pieces.length > 0), ask(site, {}, nobodyLeft)];
     expect(await left).toMatchObject({ code: 'unavailable' });
     expect(await other).toMatchObject({ summary: 'Nothing.' });
@@ -94,7 +94,7 @@ describe('the desk where WHY is answered', () => {
     scheduler.subscribe();
     const question = { framework_id: { value: scheduler.id } };
     const frameworks = site.view().frameworks as Map<string, never>;
-    const answer = createWhyDesk()(site, question, nobodyLeft);
+    const answer = createWhyHandler()(site, question, nobodyLeft);
     setImmediate(() => frameworks.delete(scheduler.id));
     expect(await answer).toMatchObject({ code: 'not-found' });
     expect(site.begun).toBe(1);

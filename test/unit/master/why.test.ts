@@ -2,9 +2,9 @@
 import { describe, expect, it } from 'vitest';
 import { present } from '../../../src/base/assert.js';
 import type { MasterView } from '../../../src/daemon/master/core/model/view.js';
-import { clusterFactsOf } from '../../../src/daemon/master/core/read/cluster-facts.js';
+import { explainContextOf } from '../../../src/daemon/master/core/read/cluster-facts.js';
 import { createAllocator } from '../../../src/offers/allocator/hierarchical-allocator.js';
-import type { Answer, Code, Question, Reason } from '../../../src/offers/explain/answer.js';
+import type { ExplainResult, ExplainCode, ExplainQuery, ExplainReason } from '../../../src/offers/explain/answer.js';
 import { Resources } from '../../../src/offers/resources/resources.js';
 import type * as master from '../../../src/wire/gen/master.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
@@ -33,11 +33,11 @@ function allocator() {
 }
 
 /** A pair on h1 and the allocator that its master has. */
-function pairOf(make: typeof offeredPair | typeof busyPair): Pair & { why(question?: Partial<Question>): Answer } {
+function pairOf(make: typeof offeredPair | typeof busyPair): Pair & { why(question?: Partial<ExplainQuery>): ExplainResult } {
   const own = allocator();
   const pair = make({ name: 'shop' }, { allocator: own }, H1);
-  const why = (question: Partial<Question> = {}) =>
-    own.explain({ wanted: Resources.empty, ...question }, pair.harness.now(), clusterFactsOf(pair.harness.core.view));
+  const why = (question: Partial<ExplainQuery> = {}) =>
+    own.explain({ wanted: Resources.empty, ...question }, pair.harness.now(), explainContextOf(pair.harness.core.view));
   return { ...pair, why };
 }
 
@@ -47,8 +47,8 @@ function busyPair(...[info, options, agent]: Parameters<typeof offeredPair>): Pa
 
 const idOf = (scheduler: Pair['scheduler']) => present(scheduler.id, 'the scheduler is subscribed');
 
-function expectFirst(answer: Answer, code: Code, numbers: object): Reason {
-  const [first] = answer.reasons as [Reason];
+function expectFirst(answer: ExplainResult, code: ExplainCode, numbers: object): ExplainReason {
+  const [first] = answer.reasons as [ExplainReason];
   expect(first.code, answer.summary).toBe(code);
   expect(first).toMatchObject(numbers);
   return first;
@@ -121,7 +121,7 @@ describe('WHY of the master core', () => {
     for (const state of ['DISCONNECTED', 'RECOVERED']) {
       const framework = { state, stateSinceUnixMs: 5, info: { labels } };
       const view = { frameworks: new Map([['f', framework]]) } as unknown as MasterView;
-      expect(clusterFactsOf(view).findFrameworkState('f')).toEqual({ state: 'DETACHED', sinceUnixMs: 5 });
+      expect(explainContextOf(view).findFrameworkState('f')).toEqual({ state: 'DETACHED', sinceUnixMs: 5 });
     }
   });
 

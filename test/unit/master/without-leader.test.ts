@@ -4,8 +4,8 @@ import { MesoError } from '../../../src/base/error.js';
 import { HTTP_STATUS_OF_REJECTION, type Rejection } from '../../../src/base/rejection.js';
 import { OperatorClient } from '../../../src/client/operator-client.js';
 import { handleReady } from '../../../src/daemon/master/http/leader-only.js';
-import type { LeaderState, MasterSite } from '../../../src/daemon/master/http/site.js';
-import { findHolder } from '../../../src/daemon/master/http/store-calls.js';
+import type { LeaderState, MasterHandlerContext } from '../../../src/daemon/master/http/site.js';
+import { getLeaseHolder } from '../../../src/daemon/master/http/store-calls.js';
 import { PendingExchanges } from '../../../src/daemon/master/pending-exchanges.js';
 import { rejectionOfFailure } from '../../../src/daemon/master/registry/registry-result.js';
 import type { Exchange } from '../../../src/http/exchange.js';
@@ -34,7 +34,7 @@ test('a master is ready only while it leads or follows a leader', () => {
 test('a master without a leader does not name the holder of a lease', async () => {
   const store = { holderOf: async () => ({ holder: 'm1' }) };
   const ask = (state: LeaderState) =>
-    findHolder({ leader: () => state, store } as unknown as MasterSite, { type: 'LEASE_GET' });
+    getLeaseHolder({ leader: () => state, store } as unknown as MasterHandlerContext, { type: 'LEASE_GET' });
   const found = { lease: { holder: 'm1' } };
   expect(await Promise.all(STATES.map(ask))).toMatchObject([found, found, found, { code: 'unavailable' }]);
 });

@@ -2,12 +2,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { type Metric, sortByName, writeSnapshot } from '../../../src/daemon/metrics/snapshot.js';
+import { type Metric, sortByName, serializeMetricsSnapshot } from '../../../src/daemon/metrics/snapshot.js';
 import { collectSystemMetrics } from '../../../src/daemon/metrics/system-metrics.js';
 import { joinParts } from '../../../src/http/body-parts.js';
 
 const written = async (metrics: Iterable<Metric>) =>
-  JSON.parse(joinParts(await writeSnapshot(metrics)).toString()) as Record<string, number>;
+  JSON.parse(joinParts(await serializeMetricsSnapshot(metrics)).toString()) as Record<string, number>;
 
 describe('a snapshot of metrics', () => {
   it('is an object of names and numbers, whatever the names', async () => {
@@ -21,7 +21,7 @@ describe('a snapshot of metrics', () => {
   });
 
   it('writes whole numbers as doubles', async () => {
-    expect(joinParts(await writeSnapshot([['master/elected', 1]])).toString()).toBe('{"master/elected":1.0}');
+    expect(joinParts(await serializeMetricsSnapshot([['master/elected', 1]])).toString()).toBe('{"master/elected":1.0}');
   });
 
   it('reports unused memory as free, without the caches that could be dropped', ({ onTestFinished }) => {

@@ -5,9 +5,9 @@ import { connect, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
 import { afterEach, expect, it } from 'vitest';
 import type { Endpoint } from '../../../src/net/address.js';
-import { dialHttp, keptConnections } from '../../../src/net/dial.js';
+import { dialHttp, createConnectionPool } from '../../../src/net/dial.js';
 import { createHttpServer, listen } from '../../../src/net/listen.js';
-import { peerOf } from '../../../src/net/peer.js';
+import { verifiedPeerOf } from '../../../src/net/peer.js';
 import type { SecurePort } from '../../../src/net/secure-port.js';
 import type { Trust } from '../../../src/net/trust.js';
 import { pinOf } from '../../../src/security/certificates/certificate.js';
@@ -36,7 +36,7 @@ async function serve(
     {},
     (request, response) => {
       paths.push(request.url ?? '');
-      const peer = peerOf(request.socket);
+      const peer = verifiedPeerOf(request.socket);
       response.end(peer === undefined ? 'nobody' : `${peer.role} ${peer.id}`);
     },
     secure,
@@ -45,7 +45,7 @@ async function serve(
   return { at: await listen(server, { ip: '127.0.0.1', port: 0, backlog: 16 }, () => undefined), server, paths };
 }
 
-async function ask({ ip, port }: Endpoint, trust?: Trust, agent?: ReturnType<typeof keptConnections>): Promise<string> {
+async function ask({ ip, port }: Endpoint, trust?: Trust, agent?: ReturnType<typeof createConnectionPool>): Promise<string> {
   const request = dialHttp({ host: ip, port }, { path: '/asked', trust, agent });
   request.end();
   const [response] = (await once(request, 'response')) as [IncomingMessage];
@@ -100,7 +100,7 @@ it('believes an authority by its digest', async () => {
 it('keeps connections to servers that it believes', async () => {
   const { at, server } = await serve({ keys: ringOf(authority, 'master'), plain: 'refused' });
   const id = '00000000-0000-4000-8000-000000000002';
-  const agent = keptConnections(1, { keys: ringOf(authority, 'agent', { id }), role: 'master' });
+  const agent = createConnectionPool(1, { keys: ringOf(authority, 'agent', { id }), role: 'master' });
   let accepted = 0;
   server.on('connection', () => {
     accepted += 1;

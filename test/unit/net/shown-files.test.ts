@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TLSSocket } from 'node:tls';
 import { afterEach, expect, it } from 'vitest';
-import { readShown, watchShown } from '../../../src/daemon/security/shown-files.js';
+import { readCertificateFiles, watchCertificateFiles } from '../../../src/daemon/security/shown-files.js';
 import { dial } from '../../../src/net/dial.js';
 import { createHttpServer, listen } from '../../../src/net/listen.js';
 import { identityOf, newAuthority } from '../../harness/identities.js';
@@ -23,12 +23,12 @@ it('counts without a restart, when both files are there', async () => {
   const files = { certificate: join(folder, 'cert.pem'), key: join(folder, 'key.pem') };
   writeFileSync(files.certificate, first.certificate);
   writeFileSync(files.key, first.key);
-  const shown = readShown(files);
+  const shown = readCertificateFiles(files);
   const warnings: string[] = [];
   const logger = { ...silentLogger, warn: (_fields: object, message: string) => warnings.push(message) };
   const server = createHttpServer({}, (_request, response) => response.end(), {
     shown,
-    onShown: watchShown(files, shown, { everyMs: 5, logger }),
+    onShown: watchCertificateFiles(files, shown, { everyMs: 5, logger }),
     plain: 'refused',
   });
   ends.push(() => server.close());

@@ -6,22 +6,22 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { dialHttp } from '../../../src/net/dial.js';
 import { KeyRing } from '../../../src/net/key-ring.js';
 import { createHttpServer } from '../../../src/net/listen.js';
-import { peerOf } from '../../../src/net/peer.js';
-import { isOutdated, type Trust } from '../../../src/net/trust.js';
+import { verifiedPeerOf } from '../../../src/net/peer.js';
+import { isCaListOutdated, type Trust } from '../../../src/net/trust.js';
 import {
-  type Authority,
-  createAuthority,
+  type CertificateAuthority,
+  createCertificateAuthority,
   createKey,
-  issue,
-  vouch,
+  issueNodeCertificate,
+  crossSign,
 } from '../../../src/security/certificates/certificate.js';
-import { vouchersFor } from '../../../src/security/certificates/vouchers.js';
+import { crossSignedChainFor } from '../../../src/security/certificates/vouchers.js';
 import type { NodeIdentity } from '../../../src/security/identity.js';
 import { identityOf, newAuthority, ringOf } from '../../harness/identities.js';
 
 const [first, second, third, stranger] = [newAuthority(), newAuthority(), newAuthority(), newAuthority()];
 const nowMs = Date.now();
-const vouchers = [vouch(second, third.certificate, nowMs), vouch(first, second.certificate, nowMs)];
+const vouchers = [crossSign(second, third.certificate, nowMs), crossSign(first, second.certificate, nowMs)];
 /** Of a cluster that has changed its authority twice. */
 const today: NodeIdentity = { ...identityOf(third, 'master'), vouchers };
 
@@ -33,7 +33,7 @@ afterEach(() => {
 async function serve(keys: KeyRing): Promise<number> {
   const server = createHttpServer(
     {},
-    (request, response) => response.setHeader('Connection', 'close').end(peerOf(request.socket)?.role ?? 'nobody'),
+    (request, response) => response.setHeader('Connection', 'close').end(verifiedPeerOf(request.socket)?.role ?? 'nobody'),
     { keys, plain: 'refused' },
   );
   servers.push(server);
@@ -51,7 +51,7 @@ function ask(port: number, trust: Trust): Promise<string> {
   });
 }
 
-const believing = (authority: Authority): Trust => ({ role: 'master', authorities: [authority.certificate] });
+const believing = (authority: CertificateAuthority): Trust => ({ role: 'master', authorities: [authority.certificate] });
 const REFUSED = 'The certificate is of another authority than those of this cluster';
 
 /** How many certificates a server shows to whoever asks for that name. */
@@ -72,7 +72,7 @@ describe('clients of ours', () => {
     for (const authority of [first, second, third]) {
       const trust = believing(authority);
       expect(await ask(port, trust)).toBe('nobody');
-      expect(isOutdated(trust.authorities ?? [])).toBe(authority !== third);
+      expect(isCaListOutdated(trust.authorities ?? [])).toBe(authority !== third);
     }
     expect(await ask(port, believing(stranger))).toBe(REFUSED);
   });
@@ -81,7 +81,7 @@ describe('clients of ours', () => {
     const { key, publicKey } = createKey();
     const node = { role: 'master', id: '00000000-0000-4000-8000-00000000000c' } as const;
     const [certificate, ofNewest] = [first, second].map((authority) =>
-      issue({ authority, publicKey, node, names: [], nowMs }),
+      issueNodeCertificate({ authority, publicKey, node, names: [], nowMs }),
     );
     const authorities = [second.certificate, first.certificate];
     const keys = new KeyRing({ certificate: certificate ?? '', key, authorities });
@@ -113,11 +113,11 @@ describe('nodes', () => {
 });
 
 it('a voucher that ends before the certificate beside it is not shown: clients would refuse both', () => {
-  const old = createAuthority({ nowMs, days: 0.5 });
-  const voucher = vouch(old, third.certificate, nowMs);
+  const old = createCertificateAuthority({ nowMs, days: 0.5 });
+  const voucher = crossSign(old, third.certificate, nowMs);
   expect(new X509Certificate(voucher).validTo).toBe(new X509Certificate(old.certificate).validTo);
-  expect(vouchersFor(today.certificate, [voucher])).toEqual([]);
-  expect(vouchersFor(today.certificate, vouchers)).toEqual(vouchers);
-  expect(vouchersFor(identityOf(second, 'agent').certificate, vouchers)).toEqual(vouchers.slice(1));
-  expect(vouchersFor(identityOf(stranger, 'agent').certificate, vouchers)).toEqual([]);
+  expect(crossSignedChainFor(today.certificate, [voucher])).toEqual([]);
+  expect(crossSignedChainFor(today.certificate, vouchers)).toEqual(vouchers);
+  expect(crossSignedChainFor(identityOf(second, 'agent').certificate, vouchers)).toEqual(vouchers.slice(1));
+  expect(crossSignedChainFor(identityOf(stranger, 'agent').certificate, vouchers)).toEqual([]);
 });

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
-import { ClusterTotals, Measure, Quantities, ScalarNames } from '../../../src/offers/allocator/quantities.js';
+import { ClusterTotals, AmountsBuffer, Quantities, ScalarNames } from '../../../src/offers/allocator/quantities.js';
 import { RefuseFilters } from '../../../src/offers/allocator/refuse-filters.js';
 import { ShareTable } from '../../../src/offers/allocator/share-table.js';
 import { SiblingOrder } from '../../../src/offers/allocator/sibling-order.js';
@@ -45,7 +45,7 @@ describe('DRF order', () => {
       fc.property(history({ charged, size }), (commands) => {
         const names = new ScalarNames(new Set());
         const totals = new ClusterTotals();
-        totals.change(new Measure(names).take(res('cpus:100;mem:100')), 1);
+        totals.change(new AmountsBuffer(names).take(res('cpus:100;mem:100')), 1);
         const table = new ShareTable(totals, names);
         const order = new SiblingOrder(table);
         const model = Array.from({ length: size }, (_, i) => ({
@@ -103,7 +103,7 @@ describe('DRF order', () => {
   it('stays as it was at the start of a pass while the pass charges', () => {
     const names = new ScalarNames(new Set());
     const totals = new ClusterTotals();
-    totals.change(new Measure(names).take(res('cpus:100')), 1);
+    totals.change(new AmountsBuffer(names).take(res('cpus:100')), 1);
     const table = new ShareTable(totals, names);
     const order = new SiblingOrder(table);
     for (const path of ['a', 'b', 'c']) order.insert(table.add(path, 1));

@@ -4,7 +4,7 @@
  */
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { AllocationRun } from '../../../src/offers/allocator/allocation-run.js';
-import { AgentState, Client } from '../../../src/offers/allocator/allocator-state.js';
+import { AgentState, AllocatorClient } from '../../../src/offers/allocator/allocator-state.js';
 import { InverseOffers } from '../../../src/offers/allocator/inverse-offers.js';
 import { Ledger } from '../../../src/offers/allocator/ledger.js';
 import { QuotaRun } from '../../../src/offers/allocator/quota-run.js';
@@ -49,12 +49,12 @@ function plant<T extends object, K extends keyof T>(
 }
 
 /** After the client was described, `change` spoils it. */
-function misdescribed(change: (client: Client) => void): Plant {
+function misdescribed(change: (client: AllocatorClient) => void): Plant {
   return plant(
-    Client,
+    AllocatorClient,
     'describe',
     (right) =>
-      function (this: Client, framework) {
+      function (this: AllocatorClient, framework) {
         right.call(this, framework);
         change(this);
       },
@@ -152,7 +152,7 @@ const AGAINST_A_LAW: readonly (readonly [string, RegExp, Family, Plant])[] = [
         },
     ),
   ],
-  ['constraints are ignored', /constraint is against it/, EVERYTHING, plant(Client, 'accepts', () => () => true)],
+  ['constraints are ignored', /constraint is against it/, EVERYTHING, plant(AllocatorClient, 'accepts', () => () => true)],
   [
     'an agent that changed is not looked at again',
     /constraint is against it|was not offered/,

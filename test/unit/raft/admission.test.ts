@@ -1,7 +1,7 @@
 /** What a leader answers to operators and to directories that come, beyond what the golden scripts show. */
 import { describe, expect, it } from 'vitest';
 import { createAdmission, DEFAULT_ADMISSION_TIMING } from '../../../src/raft/core/bootstrap/admission.js';
-import type { AdmissionEffect, AdmissionEvent, Introduction } from '../../../src/raft/core/bootstrap/protocol.js';
+import type { AdmissionEffect, AdmissionEvent, PeerAnnouncement } from '../../../src/raft/core/bootstrap/protocol.js';
 import type { Configuration, Member } from '../../../src/raft/core/configuration.js';
 
 const member = (id: string) => ({ id, name: id.slice(0, 2), address: `${id.slice(0, 2)}:5060` });
@@ -11,7 +11,7 @@ const clusterOf = (voters: readonly string[], learners: readonly string[] = []):
   outgoing: [],
   learners,
 });
-const introduce = (id: string, change: Partial<Introduction> = {}): AdmissionEvent => ({
+const introduce = (id: string, change: Partial<PeerAnnouncement> = {}): AdmissionEvent => ({
   kind: 'introduction',
   introduction: {
     member: member(id),

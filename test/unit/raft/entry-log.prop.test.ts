@@ -64,7 +64,7 @@ it('agrees with a plain array, and never calls durable what a later batch overwr
           entries = entries.filter((entry) => entry.index < index);
           term += 1;
         } else if (step.kind === 'hand') {
-          const handed = log.takeUnhanded();
+          const handed = log.takeUnsubmitted();
           batch += 1;
           log.onBatch(batch);
           batches.push({ batch, entries: handed });

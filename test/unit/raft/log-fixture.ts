@@ -65,7 +65,7 @@ export class LogFixture {
   /** A member of a cluster of `a`. */
   openMember(more: Partial<LogStoreOptions> = {}): LogStore {
     const store = this.open(more);
-    store.keepStanding({ kind: 'member', clusterId: CLUSTER }, configurationOf('a'));
+    store.saveBootstrapState({ kind: 'member', clusterId: CLUSTER }, configurationOf('a'));
     store.commit();
     return store;
   }

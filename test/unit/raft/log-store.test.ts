@@ -47,7 +47,7 @@ test('a directory that has forgotten what others count on is not opened any more
   seed();
   const store = fixture.open();
   const verdict = { code: 'WORK_DIR_CORRUPT', message: expect.stringContaining('it has forgotten') };
-  expect(failureOf(() => store.condemn('it has forgotten'))).toMatchObject(verdict);
+  expect(failureOf(() => store.markDataLoss('it has forgotten'))).toMatchObject(verdict);
   expect(failureOf(() => fixture.open())).toMatchObject(verdict);
 });
 
@@ -67,9 +67,9 @@ describe('what is kept', () => {
 
   test('standing, name, vote, entries of every kind and the applied index are there again', () => {
     const store = fixture.open();
-    store.keepName('m1');
-    store.keepStanding({ kind: 'promised', clusterId: CLUSTER, configuration: configurationOf('a') }, undefined);
-    store.keepStanding({ kind: 'member', clusterId: CLUSTER }, configurationOf('a'));
+    store.saveName('m1');
+    store.saveBootstrapState({ kind: 'promised', clusterId: CLUSTER, configuration: configurationOf('a') }, undefined);
+    store.saveBootstrapState({ kind: 'member', clusterId: CLUSTER }, configurationOf('a'));
     const configuration = configurationOf('a', 'b');
     const entries = [
       { index: 1, term: 1, body: { kind: 'no-op' } as const },

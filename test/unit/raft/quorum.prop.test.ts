@@ -9,7 +9,7 @@ import {
   quorumValue,
   voteResult,
 } from '../../../src/raft/core/configuration.js';
-import { changedConfiguration, leftConfiguration } from '../../../src/raft/core/membership.js';
+import { changedConfiguration, leaveJointConfiguration } from '../../../src/raft/core/membership.js';
 import type { MembershipChange } from '../../../src/raft/core/protocol.js';
 
 const IDS = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
@@ -72,7 +72,7 @@ describe('changes of membership', () => {
             const next = changedConfiguration(current, changes);
             if (isRejection(next)) continue;
             expectOverlap(current, next);
-            const settled = isJoint(next) ? leftConfiguration(next) : next;
+            const settled = isJoint(next) ? leaveJointConfiguration(next) : next;
             expectOverlap(next, settled);
             expect(settled.outgoing).toEqual([]);
             current = settled;
@@ -93,8 +93,8 @@ describe('changes of membership', () => {
     ]);
     if (isRejection(promoted)) throw new Error(promoted.message);
     expect(promoted).toMatchObject({ voters: ['a', 'b', 'd'], outgoing: ['a', 'b', 'c'], learners: [] });
-    expect(leftConfiguration(promoted)).toMatchObject({ voters: ['a', 'b', 'd'], outgoing: [] });
-    expect(leftConfiguration(promoted).members.map(({ id }) => id)).toEqual(['a', 'b', 'd']);
+    expect(leaveJointConfiguration(promoted)).toMatchObject({ voters: ['a', 'b', 'd'], outgoing: [] });
+    expect(leaveJointConfiguration(promoted).members.map(({ id }) => id)).toEqual(['a', 'b', 'd']);
   });
 
   it.each([

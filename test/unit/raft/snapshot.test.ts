@@ -270,7 +270,7 @@ describe('installing', () => {
     const target = fixture.openMember({ file: fixture.newFile() });
     expect(failureOf(() => receive(target, snapshot, [flipped])).code).toBe('WORK_DIR_CORRUPT');
     const other = fixture.open({ file: fixture.newFile() });
-    other.keepStanding({ kind: 'member', clusterId: 'another' }, configurationOf('x'));
+    other.saveBootstrapState({ kind: 'member', clusterId: 'another' }, configurationOf('x'));
     expect(failureOf(() => receive(other, snapshot, [whole])).message).toContain(CLUSTER);
     expect(fixture.open({ file: target.file }).load().stored.lastIndex).toBe(0);
   });

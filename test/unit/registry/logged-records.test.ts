@@ -1,6 +1,6 @@
 // What a master's main thread makes of what its log shares.
 import { expect, test } from 'vitest';
-import { LoggedRecords } from '../../../src/daemon/master/registry/logged-records.js';
+import { ReplicatedRecords } from '../../../src/daemon/master/registry/logged-records.js';
 import type { RecordKey } from '../../../src/daemon/master/registry/record-book.js';
 import { encodeProtobuf } from '../../../src/wire/codec.js';
 import * as registry from '../../../src/wire/gen/mesoctl-registry.js';
@@ -19,7 +19,7 @@ function bytesOf(records: readonly Text[], isAll = false): Uint8Array {
 }
 
 function open() {
-  const records = new LoggedRecords(() => Promise.reject(new Error('nobody writes')));
+  const records = new ReplicatedRecords(() => Promise.reject(new Error('nobody writes')));
   const heard: string[] = [];
   const hear = (changed: readonly RecordKey[]) => heard.push(changed.map(({ kind, id }) => `${kind} ${id}`).join());
   return { records, heard, end: records.onChange(hear) };

@@ -8,7 +8,7 @@ import Sqlite, { type Database } from 'better-sqlite3';
 import { afterEach, describe, expect, test } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import type { RegistryState } from '../../../src/daemon/master/core/protocol.js';
-import { LoggedRecords } from '../../../src/daemon/master/registry/logged-records.js';
+import { ReplicatedRecords } from '../../../src/daemon/master/registry/logged-records.js';
 import {
   decodeRegistryState,
   decodeResults,
@@ -23,7 +23,7 @@ import { MAX_TOMBSTONES } from '../../../src/daemon/master/registry/registry-mac
 import { MIGRATIONS } from '../../../src/daemon/master/registry/registry-schema.js';
 import { RegistryStateMachine } from '../../../src/daemon/master/registry/registry-state-machine.js';
 import { timeCrc } from '../../../src/daemon/master/registry/row-checksums.js';
-import { AGENTS_PER_PIECE } from '../../../src/daemon/master/registry/stored-agents.js';
+import { AGENTS_PER_CHUNK } from '../../../src/daemon/master/registry/stored-agents.js';
 import { storeLimits } from '../../../src/daemon/master/store/limits.js';
 import { schemaCrcOf } from '../../../src/raft/sqlite/log-database.js';
 import { LogStore } from '../../../src/raft/sqlite/log-store.js';
@@ -242,7 +242,7 @@ test('a new leader is given the agents of the table, in its order, also those th
   });
   apply(machine, admitted(0), admitted(1), admitted(2));
   machine.check();
-  apply(machine, ...Array.from({ length: 2 * AGENTS_PER_PIECE }, (_, at) => admitted(at + 3)));
+  apply(machine, ...Array.from({ length: 2 * AGENTS_PER_CHUNK }, (_, at) => admitted(at + 3)));
   apply(machine, { remove_agent: { agent_id: { value: 'a1' } } }, { remove_agent: { agent_id: { value: 'a7' } } });
   apply(machine, admitted(1), { update_agent: { agent_info: { id: { value: 'a0' }, hostname: 'other' } } });
   const decoded = decodeRegistryState(machine.encodeState());
@@ -302,7 +302,7 @@ describe('directories of every format', () => {
     const { store, machine } = openStore(copyOf(4));
     expectContents(machine.readState());
     expectOperators(machine.readState());
-    const records = new LoggedRecords(() => Promise.reject(new Error('nobody writes')));
+    const records = new ReplicatedRecords(() => Promise.reject(new Error('nobody writes')));
     records.onShared(store.shared ?? new Uint8Array(0));
     expect(Array.from(records.all('user'), ([id, value]) => [id, Buffer.from(value).toString()])).toEqual([
       ['ann', 'may operate'],

@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import type { RegistryState } from '../../../src/daemon/master/core/protocol.js';
-import { LoggedRecords } from '../../../src/daemon/master/registry/logged-records.js';
+import { ReplicatedRecords } from '../../../src/daemon/master/registry/logged-records.js';
 import { decodeRegistryState, decodeResults } from '../../../src/daemon/master/registry/registry-codec.js';
 import { applyOperation } from '../../../src/daemon/master/registry/registry-machine.js';
 import { MIGRATIONS } from '../../../src/daemon/master/registry/registry-schema.js';
@@ -177,7 +177,7 @@ test('memory and SQLite agree on every answer and on the state', () => {
     fc.property(fc.array(operation, { minLength: 1, maxLength: 60 }), (operations) => {
       const store = new MemoryRegistryStore();
       const { machine, close } = createMachine();
-      const followed = new LoggedRecords(() => Promise.reject(new Error('it only listens')));
+      const followed = new ReplicatedRecords(() => Promise.reject(new Error('it only listens')));
       try {
         for (const [i, each] of operations.entries()) {
           const expected = applyOperation(store, each);
@@ -186,7 +186,7 @@ test('memory and SQLite agree on every answer and on the state', () => {
           if (shared !== undefined) followed.onShared(shared);
         }
         expect(Buffer.from(machine.encodeShared()).equals(store.records.encodeAll())).toBe(true);
-        const late = new LoggedRecords(() => Promise.reject(new Error('it only listens')));
+        const late = new ReplicatedRecords(() => Promise.reject(new Error('it only listens')));
         late.onShared(machine.encodeShared());
         for (const kind of ['user', 'token'] as const)
           expect(new Map([...followed.all(kind)].sort())).toEqual(new Map([...late.all(kind)].sort()));

@@ -14,7 +14,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { chooseHome, keepInUse, removeUnused, unpack } from '../../../src/cli/one-file/program-directory.js';
+import { chooseUnpackRoot, keepInUse, removeUnusedBuilds, unpack } from '../../../src/cli/one-file/program-directory.js';
 
 const DAY_MS = 86_400_000;
 const CONTENTS = {
@@ -84,9 +84,9 @@ test('programs go when nobody has run them for a week; what is no program stays'
     return path;
   }) as [string, string, string, string];
   keepInUse(used);
-  removeUnused(home, own, Date.now() + 6 * DAY_MS);
+  removeUnusedBuilds(home, own, Date.now() + 6 * DAY_MS);
   expect([own, unused, used, foreign].map((path) => existsSync(path))).toEqual([true, false, true, true]);
-  removeUnused(home, own, Date.now() + 8 * DAY_MS);
+  removeUnusedBuilds(home, own, Date.now() + 8 * DAY_MS);
   expect(existsSync(used)).toBe(false);
 });
 
@@ -95,5 +95,5 @@ test.each([
   [{ XDG_CACHE_HOME: '/home/a/cache' }, true, '/var/lib/mesoctl/program'],
   [{ XDG_CACHE_HOME: '/home/a/cache', MESOCTL_PROGRAM_DIR: '' }, false, '/home/a/cache/mesoctl'],
 ])('the home of %j, root %s, is %s', (env, isRoot, expected) => {
-  expect(chooseHome(env, isRoot)).toBe(expected);
+  expect(chooseUnpackRoot(env, isRoot)).toBe(expected);
 });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { bridgeNetwork } from '../../../src/runtime/network/bridge/bridge-network.js';
 import { chooseSubnet } from '../../../src/runtime/network/bridge/choose-subnet.js';
-import { partnersOf } from '../../../src/runtime/network/bridge/find-subnet.js';
+import { parseTcpPeers } from '../../../src/runtime/network/bridge/find-subnet.js';
 import {
   addressOf,
   formatAddress,
@@ -71,7 +71,7 @@ describe('the range of a bridge', () => {
    0: 0100007F:1F90 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 1 1 0 100 0 0 10 0
    1: 020000C0:B3C6 0500C80A:13BA 01 00000000:00000000 02:000003E8 00000000     0        0 2 2 0 20 4 30 10 -1
 `;
-    expect(partnersOf(connections).map(formatSubnet)).toEqual(['10.200.0.5/32']);
+    expect(parseTcpPeers(connections).map(formatSubnet)).toEqual(['10.200.0.5/32']);
   });
 
   it('can be said', () => {

@@ -7,7 +7,7 @@ import { Cgroup } from '../../../src/runtime/cgroups/cgroup.js';
 import { cpuMax, cpuStatistics, cpuWeight, parseCpuLimit } from '../../../src/runtime/cgroups/cpu.js';
 import {
   findCgroupHierarchy,
-  findCrowded,
+  findAncestorWithProcesses,
   findWritableAncestor,
   parseCgroupMounts,
   parseControllers,
@@ -260,13 +260,13 @@ describe('a cgroup, in a temp directory', () => {
     const root = join(dir, 'slice', 'mesos');
     mkdirSync(root, { recursive: true });
     file('cgroup.procs', '1\n');
-    expect(await findCrowded(hierarchy, root)).toBeUndefined();
+    expect(await findAncestorWithProcesses(hierarchy, root)).toBeUndefined();
     file('slice/cgroup.type', 'domain\n');
     file('slice/cgroup.procs', '7\n');
-    expect(await findCrowded(hierarchy, root)).toBe(join(dir, 'slice'));
-    expect(await findCrowded({ mount: dir, controllers: [] }, root)).toBeUndefined();
+    expect(await findAncestorWithProcesses(hierarchy, root)).toBe(join(dir, 'slice'));
+    expect(await findAncestorWithProcesses({ mount: dir, controllers: [] }, root)).toBeUndefined();
     file('slice/cgroup.subtree_control', 'cpu memory pids\n');
-    expect(await findCrowded(hierarchy, root)).toBeUndefined();
+    expect(await findAncestorWithProcesses(hierarchy, root)).toBeUndefined();
   });
 
   it('says which flags help when a controller cannot be turned on', async () => {

@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { ContainerMemory } from '../../../src/runtime/container-memory.js';
+import { ContainerStateStore } from '../../../src/runtime/container-memory.js';
 
 const ONE = '00000000-0000-4000-8000-000000000001';
 const OTHER = '00000000-0000-4000-8000-000000000002';
@@ -16,12 +16,12 @@ describe('what was prepared for containers', () => {
   afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
   it('is found by the next agent until it is dropped', async () => {
-    const before = new ContainerMemory(directory);
+    const before = new ContainerStateStore(directory);
     await before.part('network-cni', parse).keep(ONE, 'first');
     await before.part('network-cni', parse).keep(ONE, 'second');
     await before.part('docker-volume', parse).keep(OTHER, 'mount');
 
-    const after = new ContainerMemory(directory);
+    const after = new ContainerStateStore(directory);
     const network = after.part('network-cni', parse);
     expect(network.find(ONE)).toBe('second');
     expect([...network.all()]).toEqual([[ONE, 'second']]);
@@ -30,14 +30,14 @@ describe('what was prepared for containers', () => {
     await network.drop(ONE);
     await network.drop(ONE);
     expect(network.find(ONE)).toBeUndefined();
-    expect(new ContainerMemory(directory).containers()).toEqual([OTHER]);
+    expect(new ContainerStateStore(directory).containers()).toEqual([OTHER]);
   });
 
   it('names a container whose file cannot be read, and forgets files that were never finished', () => {
     writeFileSync(join(directory, `${ONE}.network-cni.json`), '{"cut o');
     writeFileSync(join(directory, `${OTHER}.network-cni.json.new`), '"never prepared"');
     writeFileSync(join(directory, 'notes.txt'), 'of somebody');
-    const memory = new ContainerMemory(directory);
+    const memory = new ContainerStateStore(directory);
     expect(memory.containers()).toEqual([ONE]);
     expect(memory.part('network-cni', parse).find(ONE)).toBeUndefined();
     expect(readdirSync(directory).sort()).toEqual([`${ONE}.network-cni.json`, 'notes.txt']);

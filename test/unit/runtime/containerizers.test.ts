@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { ContainerSpec, KnownContainer } from '../../../src/runtime/containerizer.js';
 import { checkContainerizers, containerizerFor } from '../../../src/runtime/containerizer-names.js';
-import { Containerizers } from '../../../src/runtime/containerizers.js';
+import { ComposingContainerizer } from '../../../src/runtime/containerizers.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { FakeContainerizer } from '../agent/fake-containerizer.js';
 
@@ -31,7 +31,7 @@ function known(containerId: string, containerizer?: KnownContainer['containerize
 describe('several containerizers', () => {
   let mesosOnes: FakeContainerizer;
   let docker: FakeDocker;
-  const create = (...enabled: string[]) => new Containerizers({ enabled, mesos: mesosOnes, others: { docker } });
+  const create = (...enabled: string[]) => new ComposingContainerizer({ enabled, mesos: mesosOnes, others: { docker } });
   const begin = () => Promise.resolve();
 
   beforeEach(() => {
@@ -83,7 +83,7 @@ describe('a containerizer that is not enabled', () => {
       asked += 1;
       return FakeContainerizer.prototype.recover.call(docker, checkpoints);
     };
-    const all = new Containerizers({ enabled: ['mesos'], mesos: new FakeContainerizer(), others: { docker } });
+    const all = new ComposingContainerizer({ enabled: ['mesos'], mesos: new FakeContainerizer(), others: { docker } });
     await all.recover([known('a')]);
     expect(asked).toBe(0);
     await all.recover([known('b', 'docker')]);

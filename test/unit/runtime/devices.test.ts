@@ -7,12 +7,12 @@ import { findAllowedDevices } from '../../../src/runtime/devices/allowed-devices
 import { compileDeviceRules } from '../../../src/runtime/devices/device-program.js';
 import {
   type DeviceRule,
-  joinRules,
+  mergeDeviceRules,
   MAY_ALL,
-  MAY_MAKE,
+  MAY_MKNOD,
   MAY_READ,
   MAY_WRITE,
-  USUAL_DEVICES,
+  DEFAULT_DEVICE_RULES,
 } from '../../../src/runtime/devices/device-rules.js';
 
 interface Question {
@@ -67,26 +67,26 @@ describe('a program for devices', () => {
         fc.array(rule, { maxLength: 6 }),
         fc.record({ type, major: number, minor: number, access }),
         (rules, question) => {
-          expect(ask(compileDeviceRules(rules), question)).toBe(joinRules(rules).some((one) => allows(one, question)));
+          expect(ask(compileDeviceRules(rules), question)).toBe(mergeDeviceRules(rules).some((one) => allows(one, question)));
         },
       ),
     );
   });
 
   it('lets containers use the usual devices, and make any', () => {
-    const program = compileDeviceRules(USUAL_DEVICES);
+    const program = compileDeviceRules(DEFAULT_DEVICE_RULES);
     const asked = { type: 'char', access: MAY_READ | MAY_WRITE } as const;
     expect(ask(program, { ...asked, major: 1, minor: 3 })).toBe(true);
     expect(ask(program, { ...asked, major: 136, minor: 77 })).toBe(true);
     expect(ask(program, { ...asked, major: 1, minor: 1 })).toBe(false);
     expect(ask(program, { ...asked, type: 'block', major: 8, minor: 0 })).toBe(false);
-    expect(ask(program, { type: 'block', major: 8, minor: 0, access: MAY_MAKE })).toBe(true);
+    expect(ask(program, { type: 'block', major: 8, minor: 0, access: MAY_MKNOD })).toBe(true);
   });
 
   it('allows at once what two rules allow apart', () => {
     const device = { type: 'char', major: 10, minor: 229 } as const;
     expect(
-      joinRules([
+      mergeDeviceRules([
         { ...device, access: MAY_READ },
         { ...device, access: MAY_WRITE },
       ]),
@@ -100,7 +100,7 @@ describe('--allowed-devices', () => {
     const allowed = devices.parse(text);
     if (isRejection(allowed)) throw new Error(allowed.message);
     expect(findAllowedDevices(allowed)).toEqual([
-      { path: '/dev/zero', rule: { type: 'char', major: 1, minor: 5, access: MAY_READ | MAY_MAKE } },
+      { path: '/dev/zero', rule: { type: 'char', major: 1, minor: 5, access: MAY_READ | MAY_MKNOD } },
     ]);
     expect(MAY_ALL).toBe(7);
   });

@@ -6,9 +6,9 @@ import { isRejection } from '../../../src/base/rejection.js';
 import { loadAgentConfig } from '../../../src/daemon/config/load-config.js';
 import { hugetlbWrites, pageSizeName } from '../../../src/runtime/cgroups/hugetlb.js';
 import { ioStatistics, ioWrites } from '../../../src/runtime/cgroups/io.js';
-import { numbersOf } from '../../../src/runtime/devices/device-number.js';
+import { splitDeviceNumber } from '../../../src/runtime/devices/device-number.js';
 import { findTaskLimits } from '../../../src/runtime/fingerprint/task-limits.js';
-import { limitsWithAll, readFixedLimits } from '../../../src/runtime/isolators/fixed-limits.js';
+import { groupWideLimits, readFixedLimits } from '../../../src/runtime/isolators/fixed-limits.js';
 import { parseIsolation } from '../../../src/runtime/isolators/names.js';
 
 const MB = 1024 ** 2;
@@ -84,8 +84,8 @@ describe('limits of every container', () => {
     const writes = [{ file: 'io.max', value: '8:0 rbps=1' }];
     const size = { requests: { cpus: 1, memMb: 1, diskMb: 0 }, limits: {} };
     const spec = { containerId: 'c', argv: [], environment: {}, sandboxDir: '/s', ...size };
-    expect(limitsWithAll(spec, writes)).toEqual({ cgroupWrites: writes });
-    expect(limitsWithAll({ ...spec, within: { containerId: 'o', size } }, writes)).toEqual({
+    expect(groupWideLimits(spec, writes)).toEqual({ cgroupWrites: writes });
+    expect(groupWideLimits({ ...spec, within: { containerId: 'o', size } }, writes)).toEqual({
       outerCgroupWrites: writes,
     });
   });
@@ -130,7 +130,7 @@ describe('files of the kernel', () => {
   });
 
   it('have devices by two numbers', () => {
-    expect(numbersOf(statSync('/dev/null').rdev)).toEqual({ major: 1, minor: 3 });
-    expect(numbersOf(0x1230_3204)).toEqual({ major: 0x32, minor: 0x1_2304 });
+    expect(splitDeviceNumber(statSync('/dev/null').rdev)).toEqual({ major: 1, minor: 3 });
+    expect(splitDeviceNumber(0x1230_3204)).toEqual({ major: 0x32, minor: 0x1_2304 });
   });
 });

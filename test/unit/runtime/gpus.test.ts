@@ -3,8 +3,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { ContainerMemory } from '../../../src/runtime/container-memory.js';
-import { GpuShares, parseUuids } from '../../../src/runtime/devices/gpu-shares.js';
+import { ContainerStateStore } from '../../../src/runtime/container-memory.js';
+import { GpuAllocator, parseUuids } from '../../../src/runtime/devices/gpu-shares.js';
 import { findNvidia, type Gpu, requireNvidia } from '../../../src/runtime/devices/nvidia.js';
 import { driverMounts, driverVariables } from '../../../src/runtime/devices/nvidia-files.js';
 import { detectResources } from '../../../src/runtime/fingerprint/detect-resources.js';
@@ -86,7 +86,7 @@ describe('shares of GPUs', () => {
     uuid: uuidOf(index),
     device: { path: `/dev/nvidia${index}`, rule: { type: 'char', major: 195, minor: index, access: 7 } },
   }));
-  const open = () => new GpuShares(gpus, new ContainerMemory(join(dir, 'memory')).part('gpus', parseUuids));
+  const open = () => new GpuAllocator(gpus, new ContainerStateStore(join(dir, 'memory')).part('gpus', parseUuids));
 
   it('are never given twice, and the next agent knows them', async () => {
     const shares = open();

@@ -19,8 +19,8 @@ import {
   parseIsolation,
 } from '../../../src/runtime/isolators/names.js';
 import {
-  judgeIsolators,
-  type MachineFacts,
+  evaluateIsolators,
+  type IsolationProbeResults,
   parseProbe,
   requireIsolation,
   strongestIsolation,
@@ -79,22 +79,22 @@ describe('what a machine offers', () => {
   const all = parseProbe(
     'user 0\nmnt 0\npid 0\nipc 0\nuts 0\ncgroup 0\ncapabilities 0\nseccomp 0\nlisteners 0\nprojects 0\ndevices 0\ntracking 0\nnonsense\n',
   );
-  const pureV2: MachineFacts = {
+  const pureV2: IsolationProbeResults = {
     isRoot: true,
     namespaces: all,
     cgroupMount: '/sys/fs/cgroup',
     controllers: ['cpuset', 'cpu', 'io', 'memory', 'hugetlb', 'pids'],
     trackingErrno: 0,
   };
-  const hybrid: MachineFacts = { ...pureV2, cgroupMount: '/sys/fs/cgroup/unified', controllers: ['hugetlb'] };
-  const noCgroup: MachineFacts = { ...pureV2, cgroupMount: undefined, controllers: [], trackingErrno: undefined };
-  const ordinaryUser: MachineFacts = { ...pureV2, isRoot: false, trackingErrno: undefined };
-  const names = (facts: MachineFacts) => strongestIsolation(facts).isolation;
+  const hybrid: IsolationProbeResults = { ...pureV2, cgroupMount: '/sys/fs/cgroup/unified', controllers: ['hugetlb'] };
+  const noCgroup: IsolationProbeResults = { ...pureV2, cgroupMount: undefined, controllers: [], trackingErrno: undefined };
+  const ordinaryUser: IsolationProbeResults = { ...pureV2, isRoot: false, trackingErrno: undefined };
+  const names = (facts: IsolationProbeResults) => strongestIsolation(facts).isolation;
 
   it('has a finding for each isolator and for tracking', () => {
-    expect(judgeIsolators(pureV2).map(({ isolator }) => isolator)).toEqual([...ISOLATORS, 'tracking']);
-    expect(judgeIsolators(pureV2).every(({ ok }) => ok)).toBe(true);
-    for (const { ok, missing, remedy } of judgeIsolators({ ...noCgroup, namespaces: new Map([['pid', 1]]) }))
+    expect(evaluateIsolators(pureV2).map(({ isolator }) => isolator)).toEqual([...ISOLATORS, 'tracking']);
+    expect(evaluateIsolators(pureV2).every(({ ok }) => ok)).toBe(true);
+    for (const { ok, missing, remedy } of evaluateIsolators({ ...noCgroup, namespaces: new Map([['pid', 1]]) }))
       expect(ok || (missing !== undefined && remedy !== undefined)).toBe(true);
   });
 
@@ -196,7 +196,7 @@ describe('what a machine offers', () => {
   });
 
   it('offers nothing where nothing can track', () => {
-    const bare: MachineFacts = {
+    const bare: IsolationProbeResults = {
       ...noCgroup,
       isRoot: false,
       namespaces: new Map([

@@ -1,7 +1,7 @@
 /** Which networks a container may ask for. */
 import { describe, expect, test } from 'vitest';
-import { findPortFault } from '../../../src/runtime/network/mapped-ports.js';
-import { unsupportedByAll, unsupportedBySession } from '../../../src/runtime/support.js';
+import { validateNetworkPorts } from '../../../src/runtime/network/mapped-ports.js';
+import { unsupportedByAll, findUnsupportedExecField } from '../../../src/runtime/support.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { taskInfo } from '../agent/core-harness.js';
 
@@ -14,11 +14,11 @@ const mapping = (host_port: number, container_port = 80): mesos.NetworkInfo => (
 describe('a container', () => {
   test('may have networks by name, and the one of its machine', () => {
     expect(unsupportedByAll(taskInfo('t', { container: container({ name: 'web' }, {}) }))).toBeUndefined();
-    expect(unsupportedBySession({ value: 'true' }, container({}))).toBeUndefined();
+    expect(findUnsupportedExecField({ value: 'true' }, container({}))).toBeUndefined();
   });
 
   test('cannot have a network of its own if it joins another container', () => {
-    expect(unsupportedBySession({ value: 'true' }, container({ name: 'web' }))).toBe('container.network_infos');
+    expect(findUnsupportedExecField({ value: 'true' }, container({ name: 'web' }))).toBe('container.network_infos');
   });
 
   test('is reached by ports of its machine that it was given', () => {
@@ -26,11 +26,11 @@ describe('a container', () => {
       { name: 'ports', type: 'RANGES', ranges: { range: [{ begin: 31000, end: 31001 }] } },
       { name: 'other', type: 'RANGES', ranges: { range: [{ begin: 1, end: 9 }] } },
     ];
-    expect(findPortFault(container(mapping(31001)), ports)).toBeUndefined();
-    expect(findPortFault(undefined, [])).toBeUndefined();
-    expect(findPortFault(container(mapping(1)), ports)?.message).toBe(
+    expect(validateNetworkPorts(container(mapping(31001)), ports)).toBeUndefined();
+    expect(validateNetworkPorts(undefined, [])).toBeUndefined();
+    expect(validateNetworkPorts(container(mapping(1)), ports)?.message).toBe(
       'port 1 of network_infos.port_mappings is not among the ports of its resources',
     );
-    expect(findPortFault(container(mapping(31000, 0)), ports)?.message).toContain('0 in network_infos');
+    expect(validateNetworkPorts(container(mapping(31000, 0)), ports)?.message).toContain('0 in network_infos');
   });
 });

@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { ContainerMemory } from '../../../src/runtime/container-memory.js';
+import { ContainerStateStore } from '../../../src/runtime/container-memory.js';
 import type { ProjectQuotas } from '../../../src/runtime/disk/project-quotas.js';
-import { Projects } from '../../../src/runtime/disk/projects.js';
+import { QuotaProjectAllocator } from '../../../src/runtime/disk/projects.js';
 
 const [A, B, C, D] = ['a', 'b', 'c', 'd'].map((letter) => `${letter.repeat(8)}-0000-4000-8000-000000000000`) as [
   string,
@@ -23,7 +23,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(dir, { recursive: true }));
 
-function open(): Projects {
+function open(): QuotaProjectAllocator {
   const quotas: Pick<ProjectQuotas, 'limit' | 'mark'> = {
     mark: (project, path) => {
       if (path === '/gone') return Promise.reject(Object.assign(new Error('gone'), { code: 'ENOENT' }));
@@ -37,8 +37,8 @@ function open(): Projects {
       return Promise.resolve();
     },
   };
-  const memory = new ContainerMemory(dir);
-  return new Projects({ range: [10, 11, 20, 20], workDir: '/work', memory, quotas: quotas as ProjectQuotas });
+  const memory = new ContainerStateStore(dir);
+  return new QuotaProjectAllocator({ range: [10, 11, 20, 20], workDir: '/work', memory, quotas: quotas as ProjectQuotas });
 }
 
 test('each container has one, those within it the same, and none is had twice', async () => {

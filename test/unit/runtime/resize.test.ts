@@ -6,7 +6,7 @@ import { Cgroup } from '../../../src/runtime/cgroups/cgroup.js';
 import { lowerMemory } from '../../../src/runtime/cgroups/lower-memory.js';
 import { Container } from '../../../src/runtime/container.js';
 import { type ContainerResources, isolator } from '../../../src/runtime/isolators/isolator.js';
-import { resizeAll } from '../../../src/runtime/resize.js';
+import { resizeContainers } from '../../../src/runtime/resize.js';
 
 const MB = 1024 * 1024;
 
@@ -79,7 +79,7 @@ describe('resizeAll', () => {
     const { done, isolators } = machine(0);
     const inner = containerOf('inner', 10);
     const outer = containerOf('outer', 20);
-    await resizeAll(isolators, [
+    await resizeContainers(isolators, [
       { container: inner, size: sizeOf(15) },
       { container: outer, size: sizeOf(25) },
     ]);
@@ -95,7 +95,7 @@ describe('resizeAll', () => {
       { container: inner, size: sizeOf(14) },
       { container: outer, size: sizeOf(11) },
     ];
-    await expect(resizeAll(isolators, resized)).rejects.toThrow('outer uses 12');
+    await expect(resizeContainers(isolators, resized)).rejects.toThrow('outer uses 12');
     expect(done).toEqual([
       'shrink inner 14',
       'shrink outer 40',

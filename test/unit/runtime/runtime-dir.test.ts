@@ -15,7 +15,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
-import { explainCopy, openRuntimeDir, removeRuntimeDir } from '../../../src/runtime/runtime-dir.js';
+import { explainCopiedWorkDir, openRuntimeDir, removeRuntimeDir } from '../../../src/runtime/runtime-dir.js';
 
 const TMPFS_MAGIC = 0x01021994;
 const MIN_FREE_BYTES = 256 * 1024 * 1024;
@@ -112,16 +112,16 @@ describe.skipIf(obstacle !== undefined)('in memory (needs root and a tmpfs at /d
   it('is said to be that of another agent where the work directory was copied', () => {
     const target = open();
     const locked = new MesoError('WORK_DIR_LOCKED', `another agent uses ${target}`);
-    expect(explainCopy(locked, workDir)).toBe(locked);
+    expect(explainCopiedWorkDir(locked, workDir)).toBe(locked);
     const copy = elsewhere();
     symlinkSync(target, join(copy, 'runtime'));
-    expect(explainCopy(locked, copy)).toMatchObject({
+    expect(explainCopiedWorkDir(locked, copy)).toMatchObject({
       code: 'WORK_DIR_LOCKED',
       message: `${copy} is a copy of the work directory of another agent, which runs`,
       suggestions: [expect.stringContaining(`rm -r ${copy}/checkpoint`)],
     });
     const other = new Error('something else');
-    expect(explainCopy(other, copy)).toBe(other);
+    expect(explainCopiedWorkDir(other, copy)).toBe(other);
   });
 
   it('is private, linked from the work directory, and the same after a restart', () => {

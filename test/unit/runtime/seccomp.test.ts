@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ALL_CAPABILITIES } from '../../../src/runtime/capability-sets.js';
-import { compileFilter, type FilteredMachine } from '../../../src/runtime/seccomp/filter.js';
+import { compileFilter, type SeccompTarget } from '../../../src/runtime/seccomp/filter.js';
 import { ACTIONS, type Condition, parseProfile } from '../../../src/runtime/seccomp/profile.js';
 
 const CALLS = ['read', 'write', 'open', 'close', 'clone', 'personality', 'socket', 'execve'];
-const MACHINE: FilteredMachine = {
+const MACHINE: SeccompTarget = {
   architecture: 0xc000_003e,
   architectureNames: ['amd64'],
   foreignFrom: 0x4000_0000,

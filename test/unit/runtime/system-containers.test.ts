@@ -1,7 +1,7 @@
 /** What a container of LXC asks for and is told, without LXC. */
 import { describe, expect, it } from 'vitest';
-import { systemConfiguration } from '../../../src/runtime/lxc/configuration.js';
-import { lackingForSystem, unsupportedBySystem } from '../../../src/runtime/lxc/support.js';
+import { formatLxcConfig } from '../../../src/runtime/lxc/configuration.js';
+import { findLxcIsolationConflict, findUnsupportedLxcField } from '../../../src/runtime/lxc/support.js';
 import { isInit } from '../../../src/runtime/lxc/system-plan.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { namedNetworks } from '../../../src/wire/named-networks.js';
@@ -32,10 +32,10 @@ describe('a container of LXC', () => {
   });
 
   it('is refused what nobody does for it, by name', () => {
-    expect(unsupportedBySystem(system())).toBeUndefined();
-    expect(unsupportedBySystem(system({ privileged: true }))).toContain('container.docker.privileged');
-    expect(unsupportedBySystem(system({ parameters: [{ key: 'cap-add', value: 'ALL' }] }))).toContain('cap-add');
-    expect(lackingForSystem(['namespaces/pid', 'namespaces/mnt'])).toContain('namespaces/cgroup');
+    expect(findUnsupportedLxcField(system())).toBeUndefined();
+    expect(findUnsupportedLxcField(system({ privileged: true }))).toContain('container.docker.privileged');
+    expect(findUnsupportedLxcField(system({ parameters: [{ key: 'cap-add', value: 'ALL' }] }))).toContain('cap-add');
+    expect(findLxcIsolationConflict(['namespaces/pid', 'namespaces/mnt'])).toContain('namespaces/cgroup');
   });
 
   it('is a system where its program is an init', () => {
@@ -48,7 +48,7 @@ describe('a container of LXC', () => {
 
   it('is described in lines that nobody can add to', () => {
     const describe = (environment: Record<string, string>) =>
-      systemConfiguration({
+      formatLxcConfig({
         root: '/r',
         environment,
         capabilities: [0],

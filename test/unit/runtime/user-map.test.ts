@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { outsideOf, userMapOf } from '../../../src/runtime/user-map.js';
+import { toHostIds, userMapOf } from '../../../src/runtime/user-map.js';
 
 const ROOT = { uid: 0, gid: 0, groups: [] };
 
@@ -8,11 +8,11 @@ describe('who users of a container are outside', () => {
     const map = userMapOf(ROOT, ROOT, 100_000);
     const ids = '0 100000 65536\n65536 2147549184 2147418111';
     expect(map).toEqual({ uidMap: ids, gidMap: ids, denySetgroups: false });
-    expect(outsideOf({ uid: 2 ** 31 - 2, gid: 65_536, groups: [] }, map)).toMatchObject({
+    expect(toHostIds({ uid: 2 ** 31 - 2, gid: 65_536, groups: [] }, map)).toMatchObject({
       uid: 2 ** 32 - 2,
       gid: 2_147_549_184,
     });
-    expect(outsideOf({ uid: 33, gid: 0, groups: [4] }, map)).toEqual({ uid: 100_033, gid: 100_000, groups: [100_004] });
+    expect(toHostIds({ uid: 33, gid: 0, groups: [4] }, map)).toEqual({ uid: 100_033, gid: 100_000, groups: [100_004] });
   });
 
   it("is the task's user for that one alone, with its groups but for that of root", () => {
@@ -33,7 +33,7 @@ describe('who users of a container are outside', () => {
       '29 100000029 65507',
       '65536 2147549184 134464',
     ]);
-    expect(outsideOf(alice, map)).toEqual({ ...alice, gid: 100_000_000 });
+    expect(toHostIds(alice, map)).toEqual({ ...alice, gid: 100_000_000 });
   });
 
   it('is who the agent is where that is not root', () => {
@@ -67,7 +67,7 @@ describe('who users of a container are outside', () => {
     const groups = Array.from({ length: 200 }, (_, index) => 1000 + 2 * index);
     const alice = { uid: 5, gid: 5, groups };
     const map = userMapOf(alice, ROOT, 100_000);
-    expect([map.gidMap, outsideOf(alice, map)]).toEqual(['0 0 4294967295', alice]);
+    expect([map.gidMap, toHostIds(alice, map)]).toEqual(['0 0 4294967295', alice]);
     expect(map.uidMap).toMatch(/^0 100000 5\n/);
   });
 });

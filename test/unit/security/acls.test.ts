@@ -1,7 +1,7 @@
 // What --acls take and refuse, and who may do what by them and by level. Sentences in quotes are those of Mesos.
 import { describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
-import { type Caller, type Level, SERVICES } from '../../../src/security/caller.js';
+import { type Caller, type AccessLevel, SERVICES_CALLER } from '../../../src/security/caller.js';
 import { parseAcls } from '../../../src/security/rules/acls.js';
 import { type Action, MESOS_ACTIONS } from '../../../src/security/rules/actions.js';
 import { ALLOWS_EVERYTHING } from '../../../src/security/rules/approver.js';
@@ -99,7 +99,7 @@ it('what --acls have no word for is as open as the rest, or needs an account whe
 });
 
 describe('levels', () => {
-  const account = (level: Level, more: Partial<Caller> = {}): Caller => ({
+  const account = (level: AccessLevel, more: Partial<Caller> = {}): Caller => ({
     proof: 'token',
     principal: 'me',
     level,
@@ -172,10 +172,10 @@ it('an executor may handle containers within its own, whatever --acls say, and n
 
 it('the services process needs no grants in --acls, but a matching run_tasks rule binds it', () => {
   const approver = approverOf({ permissive: false, run_tasks: { principals: NONE, users: { values: 'root' } } }, true);
-  expect(approver.approves(SERVICES, 'register_frameworks', { value: 'web' })).toBe(true);
-  expect(approver.approves(SERVICES, 'run_tasks', { value: 'nobody' })).toBe(true);
-  expect(approver.approves(SERVICES, 'run_tasks', { value: 'root' })).toBe(false);
-  expect(approver.approves({ ...SERVICES, proof: 'token' }, 'register_frameworks', { value: 'web' })).toBe(false);
+  expect(approver.approves(SERVICES_CALLER, 'register_frameworks', { value: 'web' })).toBe(true);
+  expect(approver.approves(SERVICES_CALLER, 'run_tasks', { value: 'nobody' })).toBe(true);
+  expect(approver.approves(SERVICES_CALLER, 'run_tasks', { value: 'root' })).toBe(false);
+  expect(approver.approves({ ...SERVICES_CALLER, proof: 'token' }, 'register_frameworks', { value: 'web' })).toBe(false);
 });
 
 it('--no-root-submissions forbids tasks as root to every caller, and nothing else', () => {

@@ -2,7 +2,7 @@
 import { createPrivateKey, generateKeyPairSync, X509Certificate } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { createAuthority, createKey, isNodeKey, issue, pinOf } from '../../../src/security/certificates/certificate.js';
+import { createCertificateAuthority, createKey, isNodeKey, issueNodeCertificate, pinOf } from '../../../src/security/certificates/certificate.js';
 import { isCertificateName } from '../../../src/security/certificates/names.js';
 import { fingerprintOf, verifyNode } from '../../../src/security/certificates/verify-node.js';
 import type { NodeName } from '../../../src/security/identity.js';
@@ -10,11 +10,11 @@ import type { NodeName } from '../../../src/security/identity.js';
 const NOW = Date.UTC(2027, 2, 1);
 const DAY = 24 * 3_600_000;
 const AGENT: NodeName = { role: 'agent', id: '5f0c1c9a-9a5e-4d5e-8f43-0a1b2c3d4e5f' };
-const authority = createAuthority({ nowMs: NOW });
+const authority = createCertificateAuthority({ nowMs: NOW });
 const { publicKey } = createKey();
 
-function certificate(changes: Partial<Parameters<typeof issue>[0]> = {}): string {
-  return issue({ authority, publicKey, node: AGENT, names: [], nowMs: NOW, ...changes });
+function certificate(changes: Partial<Parameters<typeof issueNodeCertificate>[0]> = {}): string {
+  return issueNodeCertificate({ authority, publicKey, node: AGENT, names: [], nowMs: NOW, ...changes });
 }
 
 function judged(pem: string, options: Partial<Parameters<typeof verifyNode>[1]> = {}) {
@@ -33,7 +33,7 @@ describe('who a node is', () => {
   });
 
   it('is not told by one of another authority, even of the same name', () => {
-    const other = createAuthority({ nowMs: NOW });
+    const other = createCertificateAuthority({ nowMs: NOW });
     expect(judged(certificate({ authority: other }))).toMatchObject({ code: 'unauthenticated' });
     // The name and key identifier of ours, the signature of another key.
     const forged = certificate({ authority: { certificate: authority.certificate, key: other.key } });
@@ -66,7 +66,7 @@ describe('who a node is', () => {
   });
 
   it('never counts longer than its authority', () => {
-    const short = createAuthority({ nowMs: NOW, days: 3 });
+    const short = createCertificateAuthority({ nowMs: NOW, days: 3 });
     const pem = certificate({ authority: short });
     expect(judged(pem, { authorities: [short.certificate] })).toEqual(AGENT);
     expect(Date.parse(new X509Certificate(pem).validTo)).toBe(NOW + 3 * DAY);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { cramKeysOf, createChallenge, readCramAnswer } from '../../../src/security/tokens/cram-md5.js';
+import { cramKeysOf, createChallenge, parseCramResponse } from '../../../src/security/tokens/cram-md5.js';
 
 // The example of RFC 2195, section 2.
 const CHALLENGE = Buffer.from('<1896.697170952@postoffice.reston.mci.net>');
@@ -7,18 +7,18 @@ const DIGEST = 'b913a602c7eda7a495b4e6e7334d3890';
 
 describe('CRAM-MD5', () => {
   it('knows the answer of the RFC by its secret, and by no other', () => {
-    const answer = readCramAnswer(CHALLENGE, Buffer.from(`tim ${DIGEST}`));
+    const answer = parseCramResponse(CHALLENGE, Buffer.from(`tim ${DIGEST}`));
     expect(answer?.principal).toBe('tim');
-    const isOf = (secret: string) => answer?.isOf(cramKeysOf(secret));
-    expect([isOf('tanstaaftanstaaf'), isOf('tanstaaf'), answer?.isOf([])]).toEqual([true, false, false]);
+    const isOf = (secret: string) => answer?.matchesAnyKey(cramKeysOf(secret));
+    expect([isOf('tanstaaftanstaaf'), isOf('tanstaaf'), answer?.matchesAnyKey([])]).toEqual([true, false, false]);
   });
 
   it('takes the principal up to the last blank', () => {
-    expect(readCramAnswer(CHALLENGE, Buffer.from(`tim é ${DIGEST}`))?.principal).toBe('tim é');
+    expect(parseCramResponse(CHALLENGE, Buffer.from(`tim é ${DIGEST}`))?.principal).toBe('tim é');
   });
 
   it.each(['', DIGEST, ` ${DIGEST}`, `tim ${DIGEST}0`, `tim ${DIGEST.slice(1)}`])('reads no answer in %j', (text) => {
-    expect(readCramAnswer(CHALLENGE, Buffer.from(text))).toBeUndefined();
+    expect(parseCramResponse(CHALLENGE, Buffer.from(text))).toBeUndefined();
   });
 
   it('never asks the same twice', () => {

@@ -8,12 +8,12 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { reject } from '../../../src/base/rejection.js';
 import { systemClock } from '../../../src/base/system/clock.js';
 import type { Accounts } from '../../../src/daemon/master/accounts/accounts.js';
-import { nodeRecord, nodeRecords, nodeValue } from '../../../src/daemon/master/authority/node-records.js';
-import { Registrar } from '../../../src/daemon/master/authority/registrar.js';
+import { nodeRecord, nodeRecords, encodeNodeRecord } from '../../../src/daemon/master/authority/node-records.js';
+import { CertificateIssuer } from '../../../src/daemon/master/authority/registrar.js';
 import { addJoiningRoutes } from '../../../src/daemon/master/http/joining.js';
 import { AgentKeys, type AgentKeysOptions } from '../../../src/daemon/security/agent-keys.js';
 import { joinCluster } from '../../../src/daemon/security/join-cluster.js';
-import { heldToken } from '../../../src/daemon/security/join-token.js';
+import { loadJoinToken } from '../../../src/daemon/security/join-token.js';
 import { readKeys, writeKeys } from '../../../src/daemon/security/key-files.js';
 import { MasterKeys } from '../../../src/daemon/security/master-keys.js';
 import { createHostGuard } from '../../../src/http/host-guard.js';
@@ -21,17 +21,17 @@ import { Router } from '../../../src/http/router.js';
 import { HttpServer } from '../../../src/http/server.js';
 import { dialHttp } from '../../../src/net/dial.js';
 import { createHttpServer, listen } from '../../../src/net/listen.js';
-import { SERVICES } from '../../../src/security/caller.js';
+import { SERVICES_CALLER } from '../../../src/security/caller.js';
 import {
-  createAuthority,
+  createCertificateAuthority,
   createKey,
-  issue,
+  issueNodeCertificate,
   pinOf,
   publicKeyOf,
 } from '../../../src/security/certificates/certificate.js';
-import { nameIn } from '../../../src/security/certificates/verify-node.js';
+import { unverifiedNodeName } from '../../../src/security/certificates/verify-node.js';
 import type { NodeRole } from '../../../src/security/identity.js';
-import { issueTicket, MASTERS, MAX_TICKET_BYTES } from '../../../src/security/tickets/tickets.js';
+import { issueTicket, MASTERS_AUDIENCE, MAX_TICKET_BYTES } from '../../../src/security/tickets/tickets.js';
 import { MemoryRecordBook } from '../../harness/memory-record-book.js';
 import { silentLogger } from '../http/fixture.js';
 
@@ -80,7 +80,7 @@ beforeEach(async () => {
   tokens = new FakeTokens();
   expected = [];
   resolve = async (host) => (host === 'n1.example' ? ['127.0.0.1'] : []);
-  const registrar = new Registrar({
+  const registrar = new CertificateIssuer({
     clock: systemClock,
     keys,
     records,
@@ -115,7 +115,7 @@ function openAgent(token?: string, over: Partial<AgentKeysOptions['config']> = {
   return AgentKeys.open({ config, clock: systemClock, logger: silentLogger, signal: ends.signal });
 }
 
-const idOf = (certificate: string) => nameIn(new X509Certificate(certificate))?.id ?? '';
+const idOf = (certificate: string) => unverifiedNodeName(new X509Certificate(certificate))?.id ?? '';
 
 /** Returns those of `names` for which the certificate is valid. */
 const namesIn = (certificate: string, names: readonly string[]) =>
@@ -146,7 +146,7 @@ describe('an agent with a join token', () => {
   });
 
   it('gets no name of a master, however it is written', async () => {
-    await records.change([nodeValue('m1', { role: 'MASTER', key: 'k', hostname: 'n1.example', address: '10.0.0.1' })]);
+    await records.change([encodeNodeRecord('m1', { role: 'MASTER', key: 'k', hostname: 'n1.example', address: '10.0.0.1' })]);
     resolve = async () => ['127.0.0.1'];
     const { ring } = await openAgent(tokens.create(pin(), 'agent'), { hostname: 'N1.Example' });
     const read = new X509Certificate(ring.identity.certificate);
@@ -162,7 +162,7 @@ describe('an agent with a join token', () => {
   });
 
   it('shows it to nobody but the masters that it names', async () => {
-    const stranger = pinOf(createAuthority({ nowMs: Date.now() }).certificate);
+    const stranger = pinOf(createCertificateAuthority({ nowMs: Date.now() }).certificate);
     await expect(openAgent(tokens.create(stranger, 'agent'))).rejects.toMatchObject({ code: 'TLS_UNKNOWN_CA' });
     expect(tokens.seen).toEqual([]);
   });
@@ -187,7 +187,7 @@ describe('an agent with a join token', () => {
   });
 
   it.each(['mct_x', 'mcj_short', ''])('refuses %j before it asks anybody', async (token) => {
-    expect(() => heldToken({ token })).toThrow(expect.objectContaining({ code: 'BAD_INPUT' }));
+    expect(() => loadJoinToken({ token })).toThrow(expect.objectContaining({ code: 'BAD_INPUT' }));
   });
 });
 
@@ -240,7 +240,7 @@ async function agentOf(days: number, authority = keys.authority, age = 365, name
   const { key } = createKey();
   const node = { role: 'agent', id: '5f0c1c9a-9a5e-4d5e-8f43-0a1b2c3d4e5f' } as const;
   const nowMs = Date.now() - age * DAY_MS;
-  const certificate = issue({ authority, publicKey: publicKeyOf(key), node, names, nowMs, days: age + days });
+  const certificate = issueNodeCertificate({ authority, publicKey: publicKeyOf(key), node, names, nowMs, days: age + days });
   await writeKeys(join(folder, 'agent'), { certificate, key, authorities: [authority.certificate] });
   return node.id;
 }
@@ -290,7 +290,7 @@ describe('a certificate', () => {
   it('that was revoked is not renewed', async () => {
     const id = await agentOf(200);
     const agent = await openAgent();
-    await records.change([nodeValue(id, { role: 'AGENT', key: 'k', revoked_at: 1 })]);
+    await records.change([encodeNodeRecord(id, { role: 'AGENT', key: 'k', revoked_at: 1 })]);
     await expect(agent.renew()).rejects.toMatchObject({
       code: 'JOIN_REFUSED',
       message: expect.stringContaining('revoked'),
@@ -301,7 +301,7 @@ describe('a certificate', () => {
     const id = await agentOf(200);
     const agent = await openAgent(undefined, { hostname: 'n1.example' });
     resolve = async () => {
-      await records.change([nodeValue(id, { role: 'AGENT', key: 'k', revoked_at: 1 })]);
+      await records.change([encodeNodeRecord(id, { role: 'AGENT', key: 'k', revoked_at: 1 })]);
       return ['127.0.0.1'];
     };
     await expect(agent.renew()).rejects.toMatchObject({ code: 'REFUSED' });
@@ -323,10 +323,10 @@ describe('a certificate', () => {
   });
 
   it('of an authority that counts no more takes a token, and the node stays who it is', async () => {
-    const old = createAuthority({ nowMs: Date.now() - 365 * DAY_MS });
+    const old = createCertificateAuthority({ nowMs: Date.now() - 365 * DAY_MS });
     const id = await agentOf(200, old);
     const { key = '', certificate = '' } = readKeys(join(folder, 'agent')) ?? {};
-    await records.change([nodeValue(id, { role: 'AGENT', key: pinOf(certificate) })]);
+    await records.change([encodeNodeRecord(id, { role: 'AGENT', key: pinOf(certificate) })]);
     const { ring } = await openAgent(tokens.create(pin(), 'agent'));
     expect(idOf(ring.identity.certificate)).toBe(id);
     expect(ring.identity).toMatchObject({ key, authorities: [keys.authority.certificate] });
@@ -361,7 +361,7 @@ describe('the keys of a master', () => {
     const { authority, node } = keys;
     const { authorities, key } = keys.ring.identity;
     const oldNames = [hostname(), 'localhost', '127.0.0.1'];
-    const certificate = issue({ authority, publicKey: publicKeyOf(key), node, names: oldNames, nowMs: Date.now() });
+    const certificate = issueNodeCertificate({ authority, publicKey: publicKeyOf(key), node, names: oldNames, nowMs: Date.now() });
     await writeKeys(workDir, { certificate, key, authorities, authority });
     const names = ['leader.mesos', 'master.mesos', 'master0.mesos', 'master6.mesos', 'marathon.mesos', 'ns1.mesos'];
     const upgraded = await MasterKeys.open({ config: { workDir, ip: '127.0.0.1' }, clock: systemClock });
@@ -375,7 +375,7 @@ describe('the keys of a master', () => {
     const allowedHosts = Array.from({ length: 100 }, (_, index) => `${'x'.repeat(50)}.n${index}.example`);
     const config = { workDir: join(folder, 'master'), ip: '127.0.0.1', allowedHosts };
     const { identity } = (await MasterKeys.open({ config, clock: systemClock })).ring;
-    const { ticket } = await issueTicket(SERVICES, { audience: MASTERS, identity, nowMs: Date.now() });
+    const { ticket } = await issueTicket(SERVICES_CALLER, { audience: MASTERS_AUDIENCE, identity, nowMs: Date.now() });
     // A ticket also holds the roles and users that its account is bound to.
     expect(ticket.length).toBeLessThan(MAX_TICKET_BYTES * 0.6);
   });

@@ -3,18 +3,18 @@ import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, wr
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { readClusterFile, writeClusterFile } from '../../../src/daemon/security/cluster-file.js';
+import { readSecurityFile, writeSecurityFile } from '../../../src/daemon/security/cluster-file.js';
 import { hasKeys, type NodeKeys, readKeys, writeKeys } from '../../../src/daemon/security/key-files.js';
-import { createAuthority, createKey, issue } from '../../../src/security/certificates/certificate.js';
+import { createCertificateAuthority, createKey, issueNodeCertificate } from '../../../src/security/certificates/certificate.js';
 
 const nowMs = Date.now();
-const authority = createAuthority({ nowMs });
-const other = createAuthority({ nowMs });
+const authority = createCertificateAuthority({ nowMs });
+const other = createCertificateAuthority({ nowMs });
 
 function masterKeys(): NodeKeys {
   const { key, publicKey } = createKey();
   const node = { role: 'master', id: '5f0c1c9a-9a5e-4d5e-8f43-0a1b2c3d4e5f' } as const;
-  const certificate = issue({ authority, publicKey, node, names: [], nowMs });
+  const certificate = issueNodeCertificate({ authority, publicKey, node, names: [], nowMs });
   return { certificate, key, authorities: [other.certificate, authority.certificate], authority };
 }
 
@@ -71,24 +71,24 @@ describe('the file of a cluster', () => {
 
   it('is read as it was written, and never written over', () => {
     const cluster = { authority, authorities: [other.certificate, authority.certificate] };
-    writeClusterFile(path(), cluster);
-    expect(readClusterFile(path())).toEqual(cluster);
+    writeSecurityFile(path(), cluster);
+    expect(readSecurityFile(path())).toEqual(cluster);
     expect(statSync(path()).mode & 0o777).toBe(0o600);
-    expect(() => writeClusterFile(path(), cluster)).toThrow(expect.objectContaining({ code: 'BAD_INPUT' }));
+    expect(() => writeSecurityFile(path(), cluster)).toThrow(expect.objectContaining({ code: 'BAD_INPUT' }));
   });
 
   it('may have been through an editor', () => {
-    writeClusterFile(path(), { authority, authorities: [authority.certificate] });
+    writeSecurityFile(path(), { authority, authorities: [authority.certificate] });
     writeFileSync(path(), `\uFEFFour cluster\n${readFileSync(path(), 'utf8')}`.replaceAll('\n', '\r\n'));
-    expect(readClusterFile(path()).authority).toEqual(authority);
+    expect(readSecurityFile(path()).authority).toEqual(authority);
   });
 
   it('is refused when others may read it, or it has no key', () => {
-    writeClusterFile(path(), { authority, authorities: [authority.certificate] });
+    writeSecurityFile(path(), { authority, authorities: [authority.certificate] });
     chmodSync(path(), 0o644);
-    expect(() => readClusterFile(path())).toThrow(expect.objectContaining({ code: 'NOT_ALLOWED' }));
+    expect(() => readSecurityFile(path())).toThrow(expect.objectContaining({ code: 'NOT_ALLOWED' }));
     writeFileSync(path(), authority.certificate);
-    expect(() => readClusterFile(path())).toThrow(expect.objectContaining({ code: 'BAD_INPUT' }));
-    expect(() => readClusterFile(join(workDir, 'none'))).toThrow(expect.objectContaining({ code: 'BAD_INPUT' }));
+    expect(() => readSecurityFile(path())).toThrow(expect.objectContaining({ code: 'BAD_INPUT' }));
+    expect(() => readSecurityFile(join(workDir, 'none'))).toThrow(expect.objectContaining({ code: 'BAD_INPUT' }));
   });
 });

@@ -2,10 +2,10 @@
 import { expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { isRejection } from '../../../src/base/rejection.js';
-import { findFailure, formatFailure, formatFailureJson } from '../../../src/cli/failure.js';
-import { heldToken } from '../../../src/daemon/security/join-token.js';
+import { toFailureReport, formatFailure, formatFailureJson } from '../../../src/cli/failure.js';
+import { loadJoinToken } from '../../../src/daemon/security/join-token.js';
 import { parseAddress } from '../../../src/net/address.js';
-import { pastedToken, withoutSecrets } from '../../../src/security/tokens/pasted.js';
+import { normalizePastedToken, withoutSecrets } from '../../../src/security/tokens/pasted.js';
 
 const SECRET = 's-_'.repeat(15).slice(0, 43);
 const ACCESS = `mct_a1b2c3d4e5.${SECRET}`;
@@ -16,8 +16,8 @@ it.each([
   ['in quotes', (token: string) => `"${token}"\n`],
   ['in quotes, with a blank', (token: string) => ` '${token} '`],
 ])('a token is read %s', (_, write) => {
-  expect(pastedToken(write(ACCESS))).toBe(ACCESS);
-  expect(heldToken({ token: write(JOIN) })).toEqual({ text: JOIN, pin: 'p'.repeat(43) });
+  expect(normalizePastedToken(write(ACCESS))).toBe(ACCESS);
+  expect(loadJoinToken({ token: write(JOIN) })).toEqual({ text: JOIN, pin: 'p'.repeat(43) });
 });
 
 it.each([ACCESS, JOIN, `"${ACCESS}"`])('a token is no address that anybody looks up: %s', (token) => {
@@ -26,7 +26,7 @@ it.each([ACCESS, JOIN, `"${ACCESS}"`])('a token is no address that anybody looks
 });
 
 it('errors name a token by its id alone', () => {
-  const failure = findFailure(
+  const failure = toFailureReport(
     new MesoError('BAD_INPUT', `unexpected argument: ${ACCESS}`, { details: { token: JOIN } }),
   );
   if (failure === undefined) throw new Error('no failure');

@@ -7,16 +7,16 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { systemClock } from '../../../src/base/system/clock.js';
 import { fingerprintOfPem } from '../../../src/daemon/master/authority/authority-chain.js';
-import { AuthorityKeeper } from '../../../src/daemon/master/authority/authority-keeper.js';
-import { nodeValue } from '../../../src/daemon/master/authority/node-records.js';
-import { answerNodeCall, type NodeSite } from '../../../src/daemon/master/http/node-calls.js';
-import { writeClusterFile } from '../../../src/daemon/security/cluster-file.js';
+import { CaManager } from '../../../src/daemon/master/authority/authority-keeper.js';
+import { encodeNodeRecord } from '../../../src/daemon/master/authority/node-records.js';
+import { handleNodeCall, type NodeCallContext } from '../../../src/daemon/master/http/node-calls.js';
+import { writeSecurityFile } from '../../../src/daemon/security/cluster-file.js';
 import { readKeys } from '../../../src/daemon/security/key-files.js';
 import { MasterKeys } from '../../../src/daemon/security/master-keys.js';
-import { createAuthority, createKey } from '../../../src/security/certificates/certificate.js';
-import { openKey, sealKey } from '../../../src/security/certificates/seal.js';
+import { createCertificateAuthority, createKey } from '../../../src/security/certificates/certificate.js';
+import { unsealKey, sealKey } from '../../../src/security/certificates/seal.js';
 import { verifyNode } from '../../../src/security/certificates/verify-node.js';
-import { vouchersFor } from '../../../src/security/certificates/vouchers.js';
+import { crossSignedChainFor } from '../../../src/security/certificates/vouchers.js';
 import { MemoryRecordBook } from '../../harness/memory-record-book.js';
 import { silentLogger } from '../http/fixture.js';
 
@@ -31,8 +31,8 @@ beforeEach(() => {
   records = new MemoryRecordBook();
   absent = [];
   aheadMs = 0;
-  const authority = createAuthority({ nowMs: Date.now() });
-  writeClusterFile(join(folder, 'cluster.pem'), { authority, authorities: [authority.certificate] });
+  const authority = createCertificateAuthority({ nowMs: Date.now() });
+  writeSecurityFile(join(folder, 'cluster.pem'), { authority, authorities: [authority.certificate] });
 });
 
 afterEach(() => {
@@ -43,7 +43,7 @@ afterEach(() => {
 async function master(name: string, securityFile = join(folder, 'cluster.pem')) {
   const config = { workDir: join(folder, name), ip: '127.0.0.1', securityFile };
   const keys = await MasterKeys.open({ config, clock: systemClock });
-  const keeper = new AuthorityKeeper({
+  const keeper = new CaManager({
     clock: { now: () => ({ ...systemClock.now(), unixMs: Date.now() + aheadMs }) },
     logger: silentLogger,
     keys,
@@ -91,7 +91,7 @@ it('older authorities vouch for newer ones to clients, on every master, until on
   const [first = ''] = m1.keys.ring.identity.authorities;
   const isLed = ({ keys }: Master, authority: string) => {
     const { certificate, ofNewest = certificate, vouchers = [] } = keys.ring.identity;
-    const way = vouchersFor(ofNewest, vouchers).map((pem) => new X509Certificate(pem));
+    const way = crossSignedChainFor(ofNewest, vouchers).map((pem) => new X509Certificate(pem));
     return !isRejection(
       verifyNode(new X509Certificate(ofNewest), { authorities: [authority], nowMs: Date.now(), vouchers: way }),
     );
@@ -153,20 +153,20 @@ it('it does not end while a connected agent has a certificate of the old one', a
   const authority = fingerprintOfPem(keys.authority.certificate);
   const agent = { role: 'AGENT', key: 'k', hostname: 'n1' } as const;
   await records.change([
-    nodeValue('n1', { ...agent, authority }),
+    encodeNodeRecord('n1', { ...agent, authority }),
     { kind: 'agent-owner', id: 'S0', value: Buffer.from('n1') },
   ]);
-  const site: NodeSite = {
+  const site: NodeCallContext = {
     clock: systemClock,
     nodes: { keeper, keys },
     registry: { records, members: async () => ({ members: [] }) },
     view: () => ({ agents: new Map([['S0', { connected: true }]]) }),
   };
-  const finish = () => answerNodeCall(site, { type: 'ROTATE_AUTHORITY', rotate_authority: { finish: true } });
+  const finish = () => handleNodeCall(site, { type: 'ROTATE_AUTHORITY', rotate_authority: { finish: true } });
   await keeper.rotate();
   expect(await finish()).toMatchObject({ code: 'conflict', message: expect.stringContaining('n1 would be left out') });
   const next = fingerprintOfPem(keys.authorityOfAgents.certificate);
-  await records.change([nodeValue('n1', { ...agent, authority: next })]);
+  await records.change([encodeNodeRecord('n1', { ...agent, authority: next })]);
   expect(await finish()).toMatchObject({ nodes: { authorities: [{ fingerprint: next }] } });
 });
 
@@ -187,8 +187,8 @@ it('a restored cluster with an authority of its own begins a new line', async ()
   const before = await master('m1');
   await before.keeper.rotate();
   await before.keeper.finish();
-  const other = createAuthority({ nowMs: Date.now() });
-  writeClusterFile(join(folder, 'other.pem'), { authority: other, authorities: [other.certificate] });
+  const other = createCertificateAuthority({ nowMs: Date.now() });
+  writeSecurityFile(join(folder, 'other.pem'), { authority: other, authorities: [other.certificate] });
   const restored = await master('r1', join(folder, 'other.pem'));
   expect(restored.keys.ring.identity.authorities).toEqual([other.certificate]);
   await restored.keeper.begin();
@@ -198,7 +198,7 @@ it('a restored cluster with an authority of its own begins a new line', async ()
 
 it('whoever is revoked counts nowhere', async () => {
   const [m1, m2] = [await master('m1'), await master('m2')];
-  await records.change([nodeValue('n1', { role: 'AGENT', key: 'k' })]);
+  await records.change([encodeNodeRecord('n1', { role: 'AGENT', key: 'k' })]);
   expect(await m1.keeper.revoke('n2')).toMatchObject({ code: 'not-found' });
   expect(await m1.keeper.revoke('n1')).toBeUndefined();
   await m2.keeper.settled;
@@ -208,22 +208,22 @@ it('whoever is revoked counts nowhere', async () => {
 it('the key of the next authority is for whoever has that of the last one', () => {
   const [key, under, other] = [createKey().key, createKey().key, createKey().key];
   const sealed = sealKey(key, under);
-  expect(openKey(sealed, under)).toBe(key);
-  expect(openKey(sealed, other)).toBeUndefined();
+  expect(unsealKey(sealed, under)).toBe(key);
+  expect(unsealKey(sealed, other)).toBeUndefined();
   sealed[40] = (sealed[40] ?? 0) ^ 1;
-  expect(openKey(sealed, under)).toBeUndefined();
-  expect(openKey(sealed.subarray(0, 10), under)).toBeUndefined();
+  expect(unsealKey(sealed, under)).toBeUndefined();
+  expect(unsealKey(sealed.subarray(0, 10), under)).toBeUndefined();
 });
 
 it('of nodes it follows what is revoked, not each certificate', async () => {
   const { keeper, keys } = await master('m1');
   const followed = keeper.settled;
-  await records.change([nodeValue('n1', { role: 'AGENT', key: 'k' })]);
+  await records.change([encodeNodeRecord('n1', { role: 'AGENT', key: 'k' })]);
   expect(keeper.settled).toBe(followed);
   expect(await keeper.revoke('n1')).toBeUndefined();
   expect(keys.ring.identity.revoked).toEqual(new Set(['n1']));
   // As in a snapshot of an earlier time.
-  await records.change([nodeValue('n1', { role: 'AGENT', key: 'k' })]);
+  await records.change([encodeNodeRecord('n1', { role: 'AGENT', key: 'k' })]);
   await keeper.settled;
   expect(keys.ring.identity.revoked).toBeUndefined();
 });

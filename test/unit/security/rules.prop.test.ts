@@ -3,7 +3,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
-import { type Caller, LEVELS } from '../../../src/security/caller.js';
+import { type Caller, ACCESS_LEVELS } from '../../../src/security/caller.js';
 import { parseAcls } from '../../../src/security/rules/acls.js';
 import { MESOS_ACTIONS, type MesosActionName } from '../../../src/security/rules/actions.js';
 import { createApprover } from '../../../src/security/rules/create-approver.js';
@@ -91,7 +91,7 @@ it('whoever may do something whatever it is done to may do it to anything', () =
   const caller = fc.record<Caller>({
     proof: fc.constant('token'),
     principal: fc.constantFrom('me', 'you', undefined),
-    level: fc.constantFrom(...LEVELS, undefined),
+    level: fc.constantFrom(...ACCESS_LEVELS, undefined),
     roles: names,
     runAs: names,
   });

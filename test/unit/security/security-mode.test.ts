@@ -1,12 +1,12 @@
 /** When a daemon asks others who they are, and what contradicts itself. */
 import { expect, it } from 'vitest';
 import type { MesoError } from '../../../src/base/error.js';
-import { chooseSecurity, type SecurityQuestion } from '../../../src/daemon/security/security-mode.js';
+import { chooseSecurity, type SecurityModeInput } from '../../../src/daemon/security/security-mode.js';
 
 const HERE = '127.0.0.1';
 const OUTSIDE = '10.0.0.1';
 
-function choose(over: Partial<Omit<SecurityQuestion, 'ips'>> & { readonly ip?: string }): string {
+function choose(over: Partial<Omit<SecurityModeInput, 'ips'>> & { readonly ip?: string }): string {
   const { ip = HERE, ...rest } = over;
   const usual = { daemon: 'master', asked: undefined, insecure: false, workDir: '/w', hasKeys: false } as const;
   try {

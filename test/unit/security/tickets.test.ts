@@ -4,12 +4,12 @@ import { SignJWT } from 'jose';
 import { expect, test } from 'vitest';
 import { Rejection } from '../../../src/base/rejection.js';
 import type { Caller } from '../../../src/security/caller.js';
-import { createAuthority, createKey, issue } from '../../../src/security/certificates/certificate.js';
+import { createCertificateAuthority, createKey, issueNodeCertificate } from '../../../src/security/certificates/certificate.js';
 import type { NodeRole } from '../../../src/security/identity.js';
-import { issueTicket, MAX_TICKET_BYTES, readTicket, TICKET_LIFE_MS } from '../../../src/security/tickets/tickets.js';
+import { issueTicket, MAX_TICKET_BYTES, verifyTicket, TICKET_LIFE_MS } from '../../../src/security/tickets/tickets.js';
 
 const NOW = Date.UTC(2027, 2, 1);
-const authority = createAuthority({ nowMs: NOW });
+const authority = createCertificateAuthority({ nowMs: NOW });
 const ann: Caller = {
   proof: 'token',
   principal: 'ann',
@@ -25,7 +25,7 @@ function identityOf(role: NodeRole, of = authority) {
   const { key, publicKey } = createKey();
   return {
     key,
-    certificate: issue({ authority: of, publicKey, node: { role, id: ID }, names: ['10.0.0.1'], nowMs: NOW }),
+    certificate: issueNodeCertificate({ authority: of, publicKey, node: { role, id: ID }, names: ['10.0.0.1'], nowMs: NOW }),
   };
 }
 
@@ -35,8 +35,8 @@ function issued(identity = master, caller = ann) {
   return issueTicket(caller, { audience: 'agent-A', identity, nowMs: NOW });
 }
 
-function read(ticket: string, more: Partial<Parameters<typeof readTicket>[1]> = {}) {
-  return readTicket(ticket, { audience: 'agent-A', nowMs: NOW, authorities: [authority.certificate], ...more });
+function read(ticket: string, more: Partial<Parameters<typeof verifyTicket>[1]> = {}) {
+  return verifyTicket(ticket, { audience: 'agent-A', nowMs: NOW, authorities: [authority.certificate], ...more });
 }
 
 const refused = (why: RegExp) =>
@@ -69,7 +69,7 @@ test('a ticket for another agent is refused, and one from five minutes ago', asy
 
 test('a ticket that an agent signed is refused, one of another cluster, and one of a master that was revoked', async () => {
   expect(await read((await issued(identityOf('agent'))).ticket)).toEqual(refused(/no master has signed it/));
-  const other = identityOf('master', createAuthority({ nowMs: NOW }));
+  const other = identityOf('master', createCertificateAuthority({ nowMs: NOW }));
   expect(await read((await issued(other)).ticket)).toEqual(refused(/another authority/));
   const { ticket } = await issued();
   expect(await read(ticket, { revoked: new Set([ID]) })).toEqual(refused(/is revoked/));

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { ServicesEvent } from '../../../src/services/core/protocol.js';
-import { Agents, type AgentsOptions } from '../../../src/services/shell/agents.js';
+import { AgentWatcher, type AgentWatcherOptions } from '../../../src/services/shell/agents.js';
 import type * as maintenance from '../../../src/wire/gen/maintenance.js';
 import type * as extension from '../../../src/wire/gen/mesoctl-api.js';
 import { silentLogger, until } from '../http/fixture.js';
@@ -32,7 +32,7 @@ test('the core hears of all agents, what becomes of them, and when they go into 
   const ending = new AbortController();
   const at = Date.now() + HOUR_MS;
   const windows = [window('host-a', at, HOUR_MS), window('host-b', Date.now() - 2 * HOUR_MS, HOUR_MS)];
-  const operator: AgentsOptions['operator'] = {
+  const operator: AgentWatcherOptions['operator'] = {
     async *watchInBatches() {
       yield [
         event('SUBSCRIBED'),
@@ -46,7 +46,7 @@ test('the core hears of all agents, what becomes of them, and when they go into 
     },
     call: async () => ({ type: 'GET_MAINTENANCE_SCHEDULE', get_maintenance_schedule: { schedule: { windows } } }),
   };
-  const running = new Agents({
+  const running = new AgentWatcher({
     operator,
     logger: silentLogger,
     signal: ending.signal,

@@ -5,7 +5,7 @@ import type { Lease, StoreChange, StoreClient } from '../../../src/client/store.
 import type { ServicesEffect, ServicesEvent } from '../../../src/services/core/protocol.js';
 import { EventLoop, type ShellEffect } from '../../../src/services/shell/event-loop.js';
 import { StoreWriter } from '../../../src/services/shell/store-writer.js';
-import { KeptRecords } from '../../../src/services/store/kept-records.js';
+import { RecordCodec } from '../../../src/services/store/kept-records.js';
 import { until } from '../http/fixture.js';
 
 const put = (id: string): ServicesEffect => ({
@@ -56,7 +56,7 @@ function run(script: (events: readonly ServicesEvent[]) => readonly ServicesEffe
   const loop = new EventLoop({
     core: { step: script, nextDeadlineMs: () => undefined },
     clock: systemClock,
-    records: new KeptRecords(),
+    records: new RecordCodec(),
     writer,
     answer: () => undefined,
     perform: (effect: ShellEffect) => {

@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { OperatorClient } from '../../../src/client/operator-client.js';
 import type { ServicesEvent } from '../../../src/services/core/protocol.js';
-import { Framework } from '../../../src/services/shell/framework.js';
+import { FrameworkConnection } from '../../../src/services/shell/framework.js';
 import { encodeProtobuf } from '../../../src/wire/codec.js';
 import * as scheduler from '../../../src/wire/gen/scheduler.js';
 import { encodeRecord } from '../../../src/wire/recordio.js';
@@ -24,7 +24,7 @@ test('declines the offers of a refused ACCEPT, and repeats a DECLINE that fails'
   const over = new AbortController();
   const operator = new OperatorClient({ masters: master.address });
   const events: ServicesEvent[] = [];
-  const framework = new Framework({
+  const framework = new FrameworkConnection({
     client: { masters: master.address },
     operator,
     user: 'nobody',

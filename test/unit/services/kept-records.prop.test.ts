@@ -5,7 +5,7 @@ import type { RecordName, StoredRecord } from '../../../src/services/core/protoc
 import type { Job, Run } from '../../../src/services/jobs/protocol.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { MAX_VALUE_BYTES } from '../../../src/services/store/codec.js';
-import { type DecodedRecords, KeptRecords, type RecordChange } from '../../../src/services/store/kept-records.js';
+import { type DecodedRecords, RecordCodec, type RecordChange } from '../../../src/services/store/kept-records.js';
 
 /** Few, so that changes meet; one is longer than a key may be. */
 const ids = fc.constantFrom(
@@ -152,7 +152,7 @@ function sorted(all: readonly StoredRecord[]): readonly StoredRecord[] {
   return [...all].sort((left, right) => (order(left) < order(right) ? -1 : 1));
 }
 
-function decodeAll(records: KeptRecords, entries: Parameters<KeptRecords['decode']>[0]): DecodedRecords {
+function decodeAll(records: RecordCodec, entries: Parameters<RecordCodec['decode']>[0]): DecodedRecords {
   const work = records.decode(entries);
   for (;;) {
     const { done, value } = work.next();
@@ -168,7 +168,7 @@ describe('records in the store', () => {
         const model = new Model();
         const entries = () => [...store].map(([key, value]) => ({ key, value }));
         for (const term of terms) {
-          const kept = new KeptRecords();
+          const kept = new RecordCodec();
           expect(decodeAll(kept, entries()).leftovers).toEqual([]);
           for (const change of term) {
             model.apply(change);
@@ -178,7 +178,7 @@ describe('records in the store', () => {
             }
           }
         }
-        expect(sorted(decodeAll(new KeptRecords(), entries()).records)).toEqual(model.records);
+        expect(sorted(decodeAll(new RecordCodec(), entries()).records)).toEqual(model.records);
         for (const [key, value] of store) {
           expect(Buffer.byteLength(key)).toBeLessThanOrEqual(512);
           expect(value.length).toBeLessThanOrEqual(MAX_VALUE_BYTES);
@@ -192,7 +192,7 @@ describe('records in the store', () => {
     fc.assert(
       fc.property(fc.array(changes, { maxLength: 60 }), (step) => {
         const read = (lots: readonly (readonly RecordChange[])[]) => {
-          const kept = new KeptRecords();
+          const kept = new RecordCodec();
           const store = new Map<string, Uint8Array>();
           for (const lot of lots)
             for (const [key, value] of kept.encode(lot)) {
@@ -201,7 +201,7 @@ describe('records in the store', () => {
             }
           return sorted(
             decodeAll(
-              new KeptRecords(),
+              new RecordCodec(),
               [...store].map(([key, value]) => ({ key, value })),
             ).records,
           );

@@ -5,7 +5,7 @@ import { seededRandom } from '../../../src/base/random.js';
 import type { App, Instance } from '../../../src/services/core/model.js';
 import type { StoredRecord } from '../../../src/services/core/protocol.js';
 import { MAX_VALUE_BYTES } from '../../../src/services/store/codec.js';
-import { KeptRecords } from '../../../src/services/store/kept-records.js';
+import { RecordCodec } from '../../../src/services/store/kept-records.js';
 import type { KeyChanges } from '../../../src/services/store/value-parts.js';
 
 type Store = Map<string, Uint8Array>;
@@ -35,7 +35,7 @@ function groupWith(bytes: number): StoredRecord {
   return { kind: 'group', group };
 }
 
-function put(kept: KeptRecords, records: readonly StoredRecord[]): KeyChanges {
+function put(kept: RecordCodec, records: readonly StoredRecord[]): KeyChanges {
   return kept.encode(records.map((record) => ({ type: 'persist', kind: 'put', record })));
 }
 
@@ -50,7 +50,7 @@ function write(store: Store, changes: Iterable<readonly [string, Uint8Array | un
 }
 
 function takeOver(store: Store) {
-  const kept = new KeptRecords();
+  const kept = new RecordCodec();
   const work = kept.decode([...store].map(([key, value]) => ({ key, value })));
   for (;;) {
     const { done, value } = work.next();
@@ -60,7 +60,7 @@ function takeOver(store: Store) {
 
 describe('what is too much for one value', () => {
   it('is kept: 200 instances that get 800 ports each when they start again', () => {
-    const kept = new KeptRecords();
+    const kept = new RecordCodec();
     const all = (ports: number) => Array.from({ length: 200 }, (_, number) => instanceWith(number, ports));
     const store = write(new Map(), put(kept, all(1)));
     const records = all(800);
@@ -68,7 +68,7 @@ describe('what is too much for one value', () => {
   });
 
   it('is avoided where instances have many ports from the start: a change of one writes little', () => {
-    const kept = new KeptRecords();
+    const kept = new RecordCodec();
     put(
       kept,
       Array.from({ length: 200 }, (_, number) => instanceWith(number, 800)),
@@ -84,7 +84,7 @@ describe('what is too much for one value', () => {
     );
     const deployment = { id: 'd', version: 'v', affectedApps: [], steps: [], step: 0, original };
     const records = [{ kind: 'deployment', deployment }] as const;
-    expect(takeOver(write(new Map(), put(new KeptRecords(), records))).records).toEqual(records);
+    expect(takeOver(write(new Map(), put(new RecordCodec(), records))).records).toEqual(records);
   });
 
   it('is trimmed if it is a history, which keeps the last healthy version', () => {
@@ -93,7 +93,7 @@ describe('what is too much for one value', () => {
         ({ version: `v${at}`, isUnproven, spec: { cmd: randomBytes(150_000).toString('base64') } }) as App,
     );
     const { records } = takeOver(
-      write(new Map(), put(new KeptRecords(), [{ kind: 'versions', appId: '/web', versions }])),
+      write(new Map(), put(new RecordCodec(), [{ kind: 'versions', appId: '/web', versions }])),
     );
     const kept = records.flatMap((record) => (record.kind === 'versions' ? record.versions : []));
     expect(kept.map(({ version }) => version)).toEqual(['v0', 'v3']);
@@ -105,7 +105,7 @@ describe('what is too much for one value', () => {
     ['a large one from a small one', 1, 300_000],
   ])('becomes %s, or stays as it was, wherever its writes are cut off', (_, from, to) => {
     const [before, after, later] = [groupWith(from), groupWith(to), groupWith(300_000)];
-    const writer = new KeptRecords();
+    const writer = new RecordCodec();
     const first = write(new Map(), put(writer, [before]));
     const changes = [...put(writer, [after])];
     const texts = [before, after].map((record) => JSON.stringify([record]));

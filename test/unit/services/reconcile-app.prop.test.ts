@@ -1,7 +1,7 @@
 /** The reconciler has separate rules for launching and for stopping. If two of them disagree, the scheduler loops forever. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { Census } from '../../../src/services/core/census.js';
+import { InstanceIndex } from '../../../src/services/core/census.js';
 import type { App, Instance, Rollout } from '../../../src/services/core/model.js';
 import { reconcileApp } from '../../../src/services/core/reconcile-app.js';
 import { specOf } from '../apps/fixtures.js';
@@ -49,7 +49,7 @@ it('reaches a state without launches or stops when its decisions are carried out
     const spec = { ...BASE_SPEC, instances: wanted, upgradeStrategy, rollout: { canary: 1 } };
     const app = { spec, lastConfigChangeAt: 'new' } as App;
     const rollout = progress && ({ ...progress, to: 'new', instancesBefore } as Rollout);
-    const census = new Census();
+    const census = new InstanceIndex();
     let created = 0;
     const add = (version: string, state: object) =>
       census.replace(undefined, { id: `i${++created}`, version, phaseSince: created, ...state } as Instance);

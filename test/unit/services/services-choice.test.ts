@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { SERVICES_FLAGS } from '../../../src/daemon/config/services-flags.js';
 import { registryDirectory, registryFile } from '../../../src/daemon/master/registry/registry-location.js';
-import { chooseServices } from '../../../src/daemon/master/services-choice.js';
+import { shouldRunServices } from '../../../src/daemon/master/services-choice.js';
 
 let workDir = '';
 beforeEach(() => {
@@ -22,7 +22,7 @@ function makeRegistry(): void {
 async function starts(...flags: readonly (boolean | undefined)[]): Promise<readonly boolean[]> {
   const chosen = [];
   for (const services of flags) {
-    chosen.push(await chooseServices({ services, workDir }, false));
+    chosen.push(await shouldRunServices({ services, workDir }, false));
     makeRegistry();
   }
   return chosen;
@@ -43,8 +43,8 @@ it('one that was upgraded does not, until somebody has asked once', async () => 
 
 it('who asks for DNS asks for them', async () => {
   makeRegistry();
-  expect(await chooseServices({ workDir, dnsPort: 8053 }, false)).toBe(true);
-  await expect(chooseServices({ workDir, dnsPort: 8053, services: false }, false)).rejects.toThrow('--no-services');
+  expect(await shouldRunServices({ workDir, dnsPort: 8053 }, false)).toBe(true);
+  await expect(shouldRunServices({ workDir, dnsPort: 8053, services: false }, false)).rejects.toThrow('--no-services');
 });
 
 it.each([
@@ -54,10 +54,10 @@ it.each([
   'authenticatesReaders',
 ] as const)('one that %s does so only in a secured cluster', async (demand) => {
   const settings = { workDir, [demand]: true };
-  expect(await chooseServices(settings, true)).toBe(true);
-  expect(await chooseServices(settings, false)).toBe(false);
-  await expect(chooseServices({ ...settings, services: true }, false)).rejects.toMatchObject({ code: 'BAD_INPUT' });
-  expect(await chooseServices({ ...settings, [demand]: false }, false)).toBe(true);
+  expect(await shouldRunServices(settings, true)).toBe(true);
+  expect(await shouldRunServices(settings, false)).toBe(false);
+  await expect(shouldRunServices({ ...settings, services: true }, false)).rejects.toMatchObject({ code: 'BAD_INPUT' });
+  expect(await shouldRunServices({ ...settings, [demand]: false }, false)).toBe(true);
 });
 
 it('the help of both flags says that DNS switches them on', () => {

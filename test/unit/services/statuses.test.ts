@@ -1,6 +1,6 @@
 // Which status updates end an instance, and which leave it to `unreachableStrategy`.
 import { expect, test } from 'vitest';
-import { meaningOf } from '../../../src/services/core/statuses.js';
+import { classifyTaskStatus } from '../../../src/services/core/statuses.js';
 
 test.each([
   ['TASK_UNREACHABLE', 'REASON_AGENT_REMOVED', 'unreachable'],
@@ -8,5 +8,5 @@ test.each([
   // The agent has unregistered. An app whose strategy is `disabled` would otherwise never get a new instance.
   ['TASK_LOST', 'REASON_AGENT_REMOVED', 'ended'],
 ] as const)('%s with %s counts as %s', (state, reason, meaning) => {
-  expect(meaningOf({ state, reason })).toBe(meaning);
+  expect(classifyTaskStatus({ state, reason })).toBe(meaning);
 });

@@ -5,8 +5,8 @@ import { present } from '../../../src/base/assert.js';
 import { systemClock } from '../../../src/base/system/clock.js';
 import { ServicesClient } from '../../../src/services/client/services-client.js';
 import { createParts } from '../../../src/services/parts.js';
-import { runTerm } from '../../../src/services/shell/scheduling-term.js';
-import type { Services } from '../../../src/services/shell/services.js';
+import { runSchedulingTerm } from '../../../src/services/shell/scheduling-term.js';
+import type { ActiveScheduler } from '../../../src/services/shell/services.js';
 import { FakeMaster } from '../client/fake-master.js';
 import { silentLogger, until } from '../http/fixture.js';
 import { startPort } from './http/fixture.js';
@@ -26,9 +26,9 @@ async function startScheduler(store: MemoryStore) {
   const common = { access: undefined, hostname: '127.0.0.1', logger: silentLogger, masters, user: 'nobody' };
   const { createCore } = createParts({ ...common, ip: '127.0.0.1', ownNames: [] });
   const lease = newLease();
-  let current: Services | undefined;
+  let current: ActiveScheduler | undefined;
   const options = { ...common, store, createCore, cluster: { masters }, clock: systemClock, url: 'http://here' };
-  const term = runTerm({ ...options, signal: new AbortController().signal }, lease, (services) => {
+  const term = runSchedulingTerm({ ...options, signal: new AbortController().signal }, lease, (services) => {
     current = services;
   }).catch(() => undefined);
   const loseLease = () => lease.release().then(() => term);

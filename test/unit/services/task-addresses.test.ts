@@ -7,7 +7,7 @@ import { drainSecondsOf } from '../../../src/services/core/draining.js';
 import { taskIdOf } from '../../../src/services/core/model.js';
 import type { ServicesEffect } from '../../../src/services/core/protocol.js';
 import { endpointOf } from '../../../src/services/core/task-addresses.js';
-import { changeOfInstance } from '../../../src/services/dns/named-task.js';
+import { dnsChangeOfInstance } from '../../../src/services/dns/named-task.js';
 import { portNeedsOf } from '../../../src/services/placement/host-ports.js';
 import { taskInfo } from '../../../src/services/placement/task-info.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
@@ -89,7 +89,7 @@ function launch(spec: AppSpec) {
         ?.map(({ host, isAgentLocal, port }) => `${host}:${port}${isAgentLocal ? ' (agent-local)' : ''}`) ?? [],
     events: (type: string) =>
       effects.flatMap((effect) => (effect.kind === 'tell' && effect.event.type === type ? [effect.event.body] : [])),
-    record: () => changeOfInstance(world.core.view, instance()).task,
+    record: () => dnsChangeOfInstance(world.core.view, instance()).task,
   };
 }
 

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import { systemClock } from '../../../src/base/system/clock.js';
 import { TermStore } from '../../../src/services/shell/term-store.js';
-import { KeptRecords } from '../../../src/services/store/kept-records.js';
+import { RecordCodec } from '../../../src/services/store/kept-records.js';
 import { Receipts } from '../../../src/services/store/receipts.js';
 import { StoreSpace } from '../../../src/services/store/store-space.js';
 import type { KeyChanges } from '../../../src/services/store/value-parts.js';
@@ -42,7 +42,7 @@ function groups(prefix: string, sizes: readonly number[]) {
 
 /** Reads the store as an earlier release does, which knows nothing of staging. */
 function decodeAsBefore(store: MemoryStore) {
-  const work = new KeptRecords().decode([...store.entries.values()].filter(({ key }) => key !== 'turn'));
+  const work = new RecordCodec().decode([...store.entries.values()].filter(({ key }) => key !== 'turn'));
   for (;;) {
     const { done, value } = work.next();
     if (done === true) return value;
@@ -50,7 +50,7 @@ function decodeAsBefore(store: MemoryStore) {
 }
 
 describe('a step that needs several writes', () => {
-  const records = new KeptRecords();
+  const records = new RecordCodec();
   const old = groups('old', [300_000, ...Array<number>(500).fill(1)]);
   const before = records.encode(old);
   const step = records.encode([

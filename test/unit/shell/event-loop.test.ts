@@ -2,7 +2,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { systemClock } from '../../../src/base/system/clock.js';
-import { GIVES_WAY } from '../../../src/base/system/core-loop.js';
+import { YIELD_AFTER_STEP } from '../../../src/base/system/core-loop.js';
 import type { MasterCore } from '../../../src/daemon/master/core/master-core.js';
 import type { MasterView } from '../../../src/daemon/master/core/model/view.js';
 import type { MasterEffect, MasterEvent } from '../../../src/daemon/master/core/protocol.js';
@@ -80,8 +80,8 @@ describe('event loop', () => {
   });
 
   test.each([
-    { stepMs: 2, givenMs: 2 * GIVES_WAY.times },
-    { stepMs: 500, givenMs: GIVES_WAY.maxMs },
+    { stepMs: 2, givenMs: 2 * YIELD_AFTER_STEP.times },
+    { stepMs: 500, givenMs: YIELD_AFTER_STEP.maxMs },
   ])('connections that are being accepted get $givenMs ms after a step of $stepMs', async ({ givenMs, stepMs }) => {
     let isAccepting = true;
     const { core, loop, pass } = runTimed(stepMs, () => isAccepting);

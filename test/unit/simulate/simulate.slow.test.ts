@@ -7,7 +7,7 @@ import { MesoError } from '../../../src/base/error.js';
 import type { ClusterClient } from '../../../src/cli/cluster/session.js';
 import { parseTrace } from '../../../src/cli/simulate/recorded-trace.js';
 import { runSimulate, type SimulateOptions } from '../../../src/cli/simulate/run-simulate.js';
-import { widthOf } from '../../../src/views/text/width.js';
+import { displayWidth } from '../../../src/views/text/width.js';
 import type * as master from '../../../src/wire/gen/master.js';
 import { schemaErrors } from '../../harness/schemas.js';
 import { FakeConsole } from '../commands/support/fake-console.js';
@@ -81,7 +81,7 @@ describe('simulate', () => {
   it('fits any terminal, in ASCII where there is nothing else', async () => {
     for (const columns of [60, 80, 120, 200]) {
       const lines = (await run({ file }, columns)).stdout.split('\n');
-      expect({ columns, wide: lines.filter((line) => widthOf(line) > columns) }).toEqual({ columns, wide: [] });
+      expect({ columns, wide: lines.filter((line) => displayWidth(line) > columns) }).toEqual({ columns, wide: [] });
       expect(lines.join('')).toMatch(/^[\x20-\x7e]*$/);
     }
   });

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { loadScenario, readScenarioFile } from '../../../src/cli/simulate/read-scenario.js';
 import { setFields } from '../../../src/cli/simulate/set-field.js';
-import { compare, partitionScenarios } from '../../../src/simulator/partitions.js';
+import { compareWithPartitions, partitionScenarios } from '../../../src/simulator/partitions.js';
 import { projectRoot } from '../../harness/process.mjs';
 import { simulate } from '../../harness/simulate.js';
 
@@ -63,7 +63,7 @@ describe('sharing against static partitions (H4)', () => {
   it('gains as much as in the Mesos paper', { timeout: PATIENCE_MS }, async () => {
     const { scenario, partitions } = await load('sharing.yaml');
     const shared = simulate(scenario);
-    const { resources, groups } = compare(shared, partitionScenarios(scenario, partitions).map(simulate));
+    const { resources, groups } = compareWithPartitions(shared, partitionScenarios(scenario, partitions).map(simulate));
     const gains = Object.fromEntries(resources.map((own) => [own.name, own.shared - own.partitioned]));
     expect(gains.cpus).toBeGreaterThanOrEqual(0.1);
     expect(gains.mem).toBeGreaterThanOrEqual(0.17);

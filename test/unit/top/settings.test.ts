@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { settingsOf, type TopFlags } from '../../../src/cli/top/settings.js';
+import { resolveTopSettings, type TopFlags } from '../../../src/cli/top/settings.js';
 
 const flags: TopFlags = {
   once: false,
@@ -12,7 +12,7 @@ const flags: TopFlags = {
 const terminal = { stdoutIsTerminal: true, stdinIsTerminal: true, wantsColor: true };
 
 function settings(given: Partial<TopFlags>, env: NodeJS.ProcessEnv, around: Partial<typeof terminal> = {}) {
-  return settingsOf(
+  return resolveTopSettings(
     { ...flags, ...given },
     { masters: [], source: 'default', context: undefined },
     { env, ...terminal, ...around },

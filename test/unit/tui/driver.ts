@@ -2,7 +2,7 @@
 import type { LogState } from '../../../src/views/control/wish.js';
 import type { ClusterModel } from '../../../src/views/model/cluster-model.js';
 import { createUi } from '../../../src/views/tui/screens/create-ui.js';
-import type { Key, Theme, Ui, UiOptions, Wish } from '../../../src/views/tui/ui.js';
+import type { Key, Theme, Ui, UiOptions, UiCommand } from '../../../src/views/tui/ui.js';
 import { NOW_MS } from './mockup-cluster.js';
 
 export const PLAIN: Theme = { colors: 'none', unicode: false };
@@ -42,7 +42,7 @@ export function withoutColors(line: string): string {
 export class Driver {
   readonly ui: Ui;
   nowMs = NOW_MS;
-  readonly wishes: Wish[] = [];
+  readonly wishes: UiCommand[] = [];
 
   constructor(
     readonly model: ClusterModel,
@@ -93,7 +93,7 @@ export class Driver {
     return this.frame().find((line) => /^.[>+]/.test(line)) ?? '';
   }
 
-  takeWishes(): readonly Wish[] {
+  takeWishes(): readonly UiCommand[] {
     return this.wishes.splice(0);
   }
 }

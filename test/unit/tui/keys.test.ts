@@ -1,7 +1,7 @@
 /** What each key of `top` does: on lists, in details, in the log, in prompts and questions. */
 import { describe, expect, it } from 'vitest';
 import { createClusterModel } from '../../../src/views/model/cluster-model.js';
-import type { Wish } from '../../../src/views/tui/ui.js';
+import type { UiCommand } from '../../../src/views/tui/ui.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import { Driver, logOf, withoutColors } from './driver.js';
 import { frameworkId, infoOf, mockupModel, NOW_MS } from './mockup-cluster.js';
@@ -281,7 +281,7 @@ describe('what belongs to a thing', () => {
 });
 
 describe('a shell', () => {
-  const shell = (id: string): Wish => ({ kind: 'open-shell', frameworkId: 'F', taskId: id });
+  const shell = (id: string): UiCommand => ({ kind: 'open-shell', frameworkId: 'F', taskId: id });
 
   it('is opened in the selected task, from its list and its page', () => {
     expect(new Driver(tasksModel(3)).press('5 j e').wishes).toEqual([shell('t.1')]);
@@ -302,7 +302,7 @@ describe('a shell', () => {
 });
 
 describe('killing', () => {
-  const kill = (id: string): Wish => ({ kind: 'kill-task', frameworkId: 'F', taskId: id });
+  const kill = (id: string): UiCommand => ({ kind: 'kill-task', frameworkId: 'F', taskId: id });
 
   it('asks, and names cluster and task', () => {
     const driver = new Driver(tasksModel(3)).press('5 x');
@@ -393,7 +393,7 @@ describe('in a context', () => {
 });
 
 describe('a task', () => {
-  const follow = (file: 'stdout' | 'stderr'): Wish => ({ kind: 'follow-log', taskKey: FAILED_KEY, file });
+  const follow = (file: 'stdout' | 'stderr'): UiCommand => ({ kind: 'follow-log', taskKey: FAILED_KEY, file });
 
   it('asks for its facts and for the end of its log, and lets go when it is left', () => {
     const driver = new Driver(mockupModel()).press('5 enter');

@@ -5,9 +5,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type ClusterModel, createClusterModel } from '../../../src/views/model/cluster-model.js';
-import { widthOf } from '../../../src/views/text/width.js';
+import { displayWidth } from '../../../src/views/text/width.js';
 import { createUi } from '../../../src/views/tui/screens/create-ui.js';
-import type { Theme, Ui, Wish } from '../../../src/views/tui/ui.js';
+import type { Theme, Ui, UiCommand } from '../../../src/views/tui/ui.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import { keyOf, logOf, withoutColors } from './driver.js';
 import { infoOf, NOW_MS } from './mockup-cluster.js';
@@ -248,14 +248,14 @@ function expectWhole(ui: Ui, columns: number, rows: number, nowMs: number): void
   expect(lines).toHaveLength(rows);
   for (const line of lines) {
     const text = withoutColors(line);
-    if (widthOf(text) > columns) expect.fail(`${widthOf(text)} cells of ${columns}: ${JSON.stringify(line)}`);
+    if (displayWidth(text) > columns) expect.fail(`${displayWidth(text)} cells of ${columns}: ${JSON.stringify(line)}`);
     // biome-ignore lint/suspicious/noControlCharactersInRegex: none of these may be there
     expect(text).not.toMatch(/[\u0000-\u001f\u007f-\u009f\u202a-\u202e\u2066-\u2069]/);
   }
 }
 
 /** What the world outside would answer. */
-function answer(ui: Ui, wish: Wish, text: string, nowMs: number): void {
+function answer(ui: Ui, wish: UiCommand, text: string, nowMs: number): void {
   if (wish.kind === 'fetch-why') ui.onWhy(wish.table, wish.key, [text, text]);
   if (wish.kind === 'fetch-detail') ui.onDetail(wish.table, wish.key, { kind: 'failed', reason: text });
   if (wish.kind === 'kill-task') ui.onActionDone({ ok: false, text });
@@ -281,7 +281,7 @@ describe('top', () => {
           );
           model.apply({ type: 'SNAPSHOT_END', time: at }, nowMs);
           const ui = createUi({ model, columns, rows, theme: shownIn, masters: HOSTILE[6] });
-          let wishes: readonly Wish[] = [];
+          let wishes: readonly UiCommand[] = [];
           for (const one of steps) {
             if (one.kind === 'key') wishes = [...wishes, ...ui.handleKey(keyOf(one.key), nowMs)];
             if (one.kind === 'change') one.change(model, nowMs);

@@ -6,9 +6,9 @@ import type { ProblemsReport } from '../../../src/services/http/reports.js';
 import { fetchServiceProblems } from '../../../src/views/control/service-problems.js';
 import { serviceProblemList } from '../../../src/views/facts/problems.js';
 import { createClusterModel } from '../../../src/views/model/cluster-model.js';
-import { changeSentences, heardAll } from '../../../src/views/plain/change-sentences.js';
-import { createPart } from '../../../src/views/tabs/create-part.js';
-import type { TabWorld } from '../../../src/views/tabs/live-part.js';
+import { announceChanges, currentAnnouncementCursor } from '../../../src/views/plain/change-sentences.js';
+import { createSubscription } from '../../../src/views/tabs/create-part.js';
+import type { BrowserClientContext } from '../../../src/views/tabs/live-part.js';
 import { describeCluster } from '../../../src/views/web/pages/cluster-words.js';
 import { FakeServices } from '../../harness/fake-services.js';
 import { Driver } from './driver.js';
@@ -26,7 +26,7 @@ const clock = { unixMs: () => NOW_MS, pause: (_: number, signal: AbortSignal) =>
 test('top lists an app that is down before the problems of the cluster, explains it and opens it', () => {
   const model = mockupModel();
   const before = model.problems(0).total;
-  const heard = heardAll(model);
+  const heard = currentAnnouncementCursor(model);
   model.setServiceProblems(serviceProblemList(REPORT));
   const top = new Driver(model);
   expect(top.text()).toContain(`${before + 2} problems: app /db is down`);
@@ -36,7 +36,7 @@ test('top lists an app that is down before the problems of the cluster, explains
   expect(model.problems(100).first.find(({ key }) => key === '/api')?.details).toEqual([
     'Next: mesoctl app resume api',
   ]);
-  expect(changeSentences(model, heard, NOW_MS).lines[0]).toMatch(/ app \/db is down$/);
+  expect(announceChanges(model, heard, NOW_MS).lines[0]).toMatch(/ app \/db is down$/);
 });
 
 test('a scheduler that does not answer is one problem, and a refusal is none', async () => {
@@ -59,8 +59,8 @@ test('the web overview does not say that all is well before the scheduler has an
   onTestFinished(() => services.close());
   services.problems = REPORT;
   const client = { callExtension: async () => ({ lease: { value: services.address } }) };
-  const world = { client, clock, model: createClusterModel(), access: undefined } as unknown as TabWorld;
-  const part = createPart(world, { part: 'problems', count: 1 });
+  const world = { client, clock, model: createClusterModel(), access: undefined } as unknown as BrowserClientContext;
+  const part = createSubscription(world, { part: 'problems', count: 1 });
   onTestFinished(() => part.close());
   expect(part.value()).toEqual({ total: 0, isComplete: false, rows: [] });
   const totals = { agentCount: 1, agents: {}, tasks: {} };

@@ -2,15 +2,15 @@
 import { vi } from 'vitest';
 import type { AppReport, JobReport } from '../../../src/services/http/reports.js';
 import {
-  newsOfApp,
-  newsOfApps,
-  newsOfJob,
-  newsOfJobs,
-  type ServicesNews,
+  appDetailUpdate,
+  appListUpdate,
+  jobDetailUpdate,
+  jobListUpdate,
+  type ServicesUpdate,
   type ServicesTopic,
 } from '../../../src/views/control/services-news.js';
 import { createClusterModel } from '../../../src/views/model/cluster-model.js';
-import type { UiOptions, Wish } from '../../../src/views/tui/ui.js';
+import type { UiOptions, UiCommand } from '../../../src/views/tui/ui.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import { type FakeServices, fillServices } from '../../harness/fake-services.js';
 import { Driver } from './driver.js';
@@ -22,7 +22,7 @@ export class ServicesDriver extends Driver {
   readonly apps = new Map<string, AppReport>();
   readonly jobs = new Map<string, JobReport>();
   /** What is told in the place of answers. */
-  trouble: ServicesNews | undefined;
+  trouble: ServicesUpdate | undefined;
   /** What is followed now. */
   topic: ServicesTopic | undefined;
 
@@ -61,7 +61,7 @@ export class ServicesDriver extends Driver {
     return this;
   }
 
-  takeChanges(): readonly Wish[] {
+  takeChanges(): readonly UiCommand[] {
     return this.takeWishes().filter(
       ({ kind }) => kind === 'change-app' || kind === 'change-job' || kind === 'kill-task',
     );
@@ -100,14 +100,14 @@ export class ServicesDriver extends Driver {
     return this;
   }
 
-  #newsOf(topic: ServicesTopic): ServicesNews {
+  #newsOf(topic: ServicesTopic): ServicesUpdate {
     if ('id' in topic)
       return topic.kind === 'app'
-        ? newsOfApp(this.apps.get(topic.id), FRAMEWORK)
-        : newsOfJob(this.jobs.get(topic.id), FRAMEWORK);
+        ? appDetailUpdate(this.apps.get(topic.id), FRAMEWORK)
+        : jobDetailUpdate(this.jobs.get(topic.id), FRAMEWORK);
     return topic.kind === 'apps'
-      ? newsOfApps([...this.apps.values()], 'others', FRAMEWORK)
-      : newsOfJobs([...this.jobs.values()], 'others', FRAMEWORK);
+      ? appListUpdate([...this.apps.values()], 'others', FRAMEWORK)
+      : jobListUpdate([...this.jobs.values()], 'others', FRAMEWORK);
   }
 
   #tasks(): api.Task[] {

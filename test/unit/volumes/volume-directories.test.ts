@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { Volume, VolumePlace } from '../../../src/runtime/volumes/volume.js';
+import type { Volume, VolumeDisk } from '../../../src/runtime/volumes/volume.js';
 import { VolumeDirectories } from '../../../src/runtime/volumes/volume-directories.js';
 import { silentLogger } from '../http/fixture.js';
 
@@ -37,10 +37,10 @@ describe('directories of volumes', () => {
   });
   afterEach(() => rmSync(scratch, { recursive: true, force: true }));
 
-  const volume = (id = 'v', place: VolumePlace = { kind: 'root' }, role = 'eng/web'): Volume => ({ role, id, place });
+  const volume = (id = 'v', place: VolumeDisk = { kind: 'root' }, role = 'eng/web'): Volume => ({ role, id, place });
   const create = (...volumes: Volume[]) => directories.change({ key: 'op', create: volumes, destroy: [] });
   const destroy = (...volumes: Volume[]) => directories.change({ key: 'op', create: [], destroy: volumes });
-  const disk = (kind: 'path' | 'mount', name = 'disk1'): VolumePlace => {
+  const disk = (kind: 'path' | 'mount', name = 'disk1'): VolumeDisk => {
     const root = join(scratch, name);
     mkdirSync(root, { recursive: true });
     return { kind, root };
@@ -153,7 +153,7 @@ describe('directories of volumes', () => {
   test('that were destroyed and not yet deleted go at the next start, those of interrupted operations excepted', async () => {
     for (const name of ['old-0', 'old-1', 'again-0'])
       mkdirSync(`${workDir}/volumes/destroyed/${name}/data`, { recursive: true });
-    const places: VolumePlace[] = [{ kind: 'root' }, disk('path'), disk('mount')];
+    const places: VolumeDisk[] = [{ kind: 'root' }, disk('path'), disk('mount')];
     await directories.remove(await directories.findLeftovers(places, new Set(['again'])));
     expect(readdirSync(`${workDir}/volumes/destroyed`)).toEqual(['again-0']);
   });

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { ContainerMemory } from '../../../src/runtime/container-memory.js';
+import { ContainerStateStore } from '../../../src/runtime/container-memory.js';
 import { driverNames } from '../../../src/runtime/volumes/drivers/find-driver.js';
-import { parseKeptVolumes, VolumeDrivers } from '../../../src/runtime/volumes/drivers/volume-drivers.js';
+import { parseStoredVolumes, VolumeDrivers } from '../../../src/runtime/volumes/drivers/volume-drivers.js';
 import { VolumePlugin } from '../../harness/volume-plugin.js';
 
 const ONE = '00000000-0000-4000-8000-000000000001';
@@ -37,14 +37,14 @@ describe('volumes of drivers', () => {
     const logger = { debug: log, info: log, warn: log, error: log, child: () => logger };
     return new VolumeDrivers({
       directories: [join(dir, 'plugins'), join(dir, 'specs')],
-      memory: new ContainerMemory(join(dir, 'memory')).part('docker-volume', parseKeptVolumes),
+      memory: new ContainerStateStore(join(dir, 'memory')).part('docker-volume', parseStoredVolumes),
       logger,
       patience,
     });
   }
 
   function kept(): readonly string[] {
-    return new ContainerMemory(join(dir, 'memory')).containers();
+    return new ContainerStateStore(join(dir, 'memory')).containers();
   }
 
   const wanted = (name: string, options = {}, driver = 'disks') => ({ driver, name, options });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
-import { hideInExecutor, hideInHealthCheck } from '../../../src/wire/hide-secrets.js';
+import { redactExecutorSecrets, redactHealthCheckSecrets } from '../../../src/wire/hide-secrets.js';
 
 const secret: mesos.Secret = { type: 'VALUE', value: { data: Buffer.from('xyzzy') } };
 const told = { type: 'VALUE', value: undefined };
@@ -27,7 +27,7 @@ describe('secrets in what others may see', () => {
         { container_path: 'c', mode: 'RO', host_path: '/c' },
       ],
     };
-    const hidden = hideInExecutor({ executor_id: { value: 'e' }, command, container });
+    const hidden = redactExecutorSecrets({ executor_id: { value: 'e' }, command, container });
     expect(JSON.stringify(hidden)).not.toContain(JSON.stringify(secret.value));
     expect(hidden.command?.environment?.variables?.[1]).toEqual({ name: 'B', type: 'SECRET', secret: told });
     expect(hidden.container?.mesos?.image?.docker).toEqual({ name: 'x', config: told });
@@ -36,7 +36,7 @@ describe('secrets in what others may see', () => {
       told,
       undefined,
     ]);
-    expect(hideInHealthCheck({ type: 'COMMAND', command })?.command?.environment?.variables?.[1]?.secret).toEqual(told);
+    expect(redactHealthCheckSecrets({ type: 'COMMAND', command })?.command?.environment?.variables?.[1]?.secret).toEqual(told);
     expect(container.volumes?.[0]?.source?.secret).toBe(secret);
   });
 
@@ -46,6 +46,6 @@ describe('secrets in what others may see', () => {
       command: { value: 'run', environment: { variables: [{ name: 'A', value: 'a' }] } },
       container: { type: 'MESOS', mesos: { image: { type: 'DOCKER', docker: { name: 'x' } } }, volumes: [] },
     };
-    expect(hideInExecutor(executor)).toBe(executor);
+    expect(redactExecutorSecrets(executor)).toBe(executor);
   });
 });

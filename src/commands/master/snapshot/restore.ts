@@ -1,5 +1,5 @@
 import { BaseCommand, globalFlags } from '../../../cli/base-command.js';
-import { finalFlags } from '../../../cli/client-flags.js';
+import { irreversibleFlags } from '../../../cli/client-flags.js';
 import { Args, Flags } from '../../../cli/oclif.js';
 
 /** Restores a snapshot as a new cluster after the quorum is lost. */
@@ -34,7 +34,7 @@ export default class MasterSnapshotRestore extends BaseCommand {
       helpValue: 'HOST:PORT',
       default: '127.0.0.1:5060',
     }),
-    ...finalFlags,
+    ...irreversibleFlags,
     quiet: Flags.boolean({ char: 'q', summary: 'print only errors to stderr', helpGroup: 'GLOBAL' }),
     json: Flags.boolean({ summary: 'print output and errors as JSON', helpGroup: 'GLOBAL' }),
   };
@@ -42,8 +42,8 @@ export default class MasterSnapshotRestore extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(MasterSnapshotRestore);
-    const { needSqlite } = await import('../../../cli/machine-needs.js');
-    await needSqlite('master snapshot restore');
+    const { requireSqlite } = await import('../../../cli/machine-needs.js');
+    await requireSqlite('master snapshot restore');
     const { openConsole } = await import('../../../cli/console.js');
     const { restoreRegistry } = await import('../../../cli/master/restore-snapshot.js');
     const options = {

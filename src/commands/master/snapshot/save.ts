@@ -1,5 +1,5 @@
 import { BaseCommand } from '../../../cli/base-command.js';
-import { patientFlags } from '../../../cli/client-flags.js';
+import { longTimeoutFlags } from '../../../cli/client-flags.js';
 import { Args, Flags } from '../../../cli/oclif.js';
 
 /** Saves a backup of the registry. */
@@ -13,7 +13,7 @@ export default class MasterSnapshotSave extends BaseCommand {
     next: 'mesoctl master snapshot restore FILE',
     exits: '5 no leader, or a snapshot is in progress · 6 file exists · 7 no response within --timeout',
   };
-  static override baseFlags = patientFlags;
+  static override baseFlags = longTimeoutFlags;
   static override args = {
     file: Args.string({ description: 'output file', required: true }),
   };

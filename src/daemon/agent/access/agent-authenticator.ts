@@ -5,13 +5,13 @@
  */
 import type { Socket } from 'node:net';
 import { reject } from '../../../base/rejection.js';
-import type { Asking, Authenticator, Proven } from '../../../http/authenticator.js';
-import { Unproven } from '../../../http/authenticator.js';
+import type { RequestCredentials, Authenticator, AuthenticationOutcome } from '../../../http/authenticator.js';
+import { AuthenticationFailure } from '../../../http/authenticator.js';
 import { isEncrypted } from '../../../net/peer.js';
 import type { SecurePort } from '../../../net/secure-port.js';
-import { PLAIN_REFUSAL } from '../../../net/trust.js';
+import { HTTPS_REQUIRED_MESSAGE } from '../../../net/trust.js';
 import { readExecutorToken } from '../../../security/executor-tokens/executor-tokens.js';
-import type { AskedRealm, RequestAuthenticator, TokenReader } from '../../http/callers/request-authenticator.js';
+import type { AuthenticatedRealm, RequestAuthenticator, TokenVerifier } from '../../http/callers/request-authenticator.js';
 import type { ExecutorCallers } from './executor-callers.js';
 
 export interface AgentAuthenticatorOptions {
@@ -27,10 +27,10 @@ export interface AgentAuthenticatorOptions {
 }
 
 /** The realms that executors may call. They need `readwrite` to manage their own nested containers. */
-const OF_EXECUTORS: ReadonlySet<AskedRealm> = new Set<AskedRealm>(['executor', 'readwrite']);
+const EXECUTOR_REALMS: ReadonlySet<AuthenticatedRealm> = new Set<AuthenticatedRealm>(['executor', 'readwrite']);
 
-const SPEAKS_TLS = new Unproven(reject('invalid', PLAIN_REFUSAL), {});
-const RECOVERS = new Unproven(reject('unavailable', 'Agent has not finished recovery'), {});
+const TLS_REQUIRED = new AuthenticationFailure(reject('invalid', HTTPS_REQUIRED_MESSAGE), {});
+const STILL_RECOVERING = new AuthenticationFailure(reject('unavailable', 'Agent has not finished recovery'), {});
 
 export class AgentAuthenticator implements Authenticator {
   readonly #options: AgentAuthenticatorOptions;
@@ -43,35 +43,35 @@ export class AgentAuthenticator implements Authenticator {
     if (this.#options.plain !== undefined) this.#options.callers.accept(socket);
   }
 
-  authenticate(asking: Asking, realm: AskedRealm): Proven | Promise<Proven> {
+  authenticate(credentials: RequestCredentials, realm: AuthenticatedRealm): AuthenticationOutcome | Promise<AuthenticationOutcome> {
     const { plain, requests } = this.#options;
-    if (plain === undefined || isEncrypted(asking.request.socket)) return requests.authenticate(asking, realm);
-    if (plain === 'refused') return OF_EXECUTORS.has(realm) ? this.#acceptExecutor(asking, realm) : SPEAKS_TLS;
-    return OF_EXECUTORS.has(realm) ? this.#acceptAnyClient(asking, realm) : requests.authenticate(asking, realm);
+    if (plain === undefined || isEncrypted(credentials.request.socket)) return requests.authenticate(credentials, realm);
+    if (plain === 'refused') return EXECUTOR_REALMS.has(realm) ? this.#acceptExecutor(credentials, realm) : TLS_REQUIRED;
+    return EXECUTOR_REALMS.has(realm) ? this.#acceptAnyClient(credentials, realm) : requests.authenticate(credentials, realm);
   }
 
-  async #acceptExecutor(asking: Asking, realm: AskedRealm): Promise<Proven> {
+  async #acceptExecutor(credentials: RequestCredentials, realm: AuthenticatedRealm): Promise<AuthenticationOutcome> {
     const { demandsTokens, requests } = this.#options;
-    const isShown = asking.request.headers.authorization !== undefined;
-    const proven = isShown || demandsTokens ? await requests.authenticate(asking, realm) : SPEAKS_TLS;
-    if (!(proven instanceof Unproven) && proven.proof === 'executor') return proven;
+    const hasCredentials = credentials.request.headers.authorization !== undefined;
+    const proven = hasCredentials || demandsTokens ? await requests.authenticate(credentials, realm) : TLS_REQUIRED;
+    if (!(proven instanceof AuthenticationFailure) && proven.proof === 'executor') return proven;
     // The credentials of other clients are valid over TLS only.
-    return this.#identifyByContainer(asking, proven instanceof Unproven ? proven : SPEAKS_TLS);
+    return this.#identifyByContainer(credentials, proven instanceof AuthenticationFailure ? proven : TLS_REQUIRED);
   }
 
   /** Accepting plain HTTP from other clients takes nothing away from executors. */
-  async #acceptAnyClient(asking: Asking, realm: AskedRealm): Promise<Proven> {
-    const proven = await this.#options.requests.authenticate(asking, realm);
+  async #acceptAnyClient(credentials: RequestCredentials, realm: AuthenticatedRealm): Promise<AuthenticationOutcome> {
+    const proven = await this.#options.requests.authenticate(credentials, realm);
     // The executor API refuses every principal, so a caller with one may still be accepted for its container.
-    const isRefused = proven instanceof Unproven || (realm === 'executor' && proven.principal !== undefined);
-    return isRefused ? this.#identifyByContainer(asking, proven) : proven;
+    const isRefused = proven instanceof AuthenticationFailure || (realm === 'executor' && proven.principal !== undefined);
+    return isRefused ? this.#identifyByContainer(credentials, proven) : proven;
   }
 
   /** Resolves to `fallback` if the connection is not from an executor's container, or if executors need tokens. */
-  async #identifyByContainer({ request }: Asking, fallback: Proven): Promise<Proven> {
+  async #identifyByContainer({ request }: RequestCredentials, fallback: AuthenticationOutcome): Promise<AuthenticationOutcome> {
     const { callers, demandsTokens, hasRecovered } = this.#options;
     if (demandsTokens) return fallback;
-    if (!hasRecovered()) return RECOVERS;
+    if (!hasRecovered()) return STILL_RECOVERING;
     const claims = await callers.find(request.socket);
     return claims === undefined ? fallback : { proof: 'executor', claims };
   }
@@ -81,7 +81,7 @@ export class AgentAuthenticator implements Authenticator {
  * Returns a reader for this agent's executor tokens. It must be the last reader, because it claims every JWT, signed or
  * not.
  */
-export function executorTokenReader(key: Uint8Array): TokenReader {
+export function executorTokenReader(key: Uint8Array): TokenVerifier {
   return async (token, nowMs) => {
     if (!/^eyJ[\w-]*\.[\w-]+\.[\w-]*$/.test(token)) return undefined;
     const claims = await readExecutorToken(token, { key, nowMs });

@@ -3,23 +3,23 @@
  * framework principal. Standalone containers have separate actions without an object.
  */
 import { type Rejection, reject } from '../../../base/rejection.js';
-import { accountName } from '../../../base/system/account.js';
+import { currentUserName } from '../../../base/system/account.js';
 import type { Exchange } from '../../../http/exchange.js';
 import type { UserScope } from '../../../runtime/containerizer.js';
 import type { Action } from '../../../security/rules/actions.js';
 import { FORBIDDEN } from '../../../security/rules/approver.js';
 import { isRootUser, mayActAsRoot } from '../../../security/rules/root-user.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import { isEngineContainer } from '../../../wire/system-container.js';
-import { rootPowerOf } from '../../../wire/validation/root-power.js';
+import { isDockerEngineContainer } from '../../../wire/system-container.js';
+import { rootEquivalenceReason } from '../../../wire/validation/root-power.js';
 import { outermost } from '../containers/container-id.js';
 import type { AgentView } from '../core/model/view.js';
 import { objectOfContainer } from './objects.js';
 
-type Asked = Pick<Exchange, 'approves' | 'caller'>;
-type Deed = 'kill' | 'wait' | 'remove' | 'view';
+type AuthorizationContext = Pick<Exchange, 'approves' | 'caller'>;
+type ContainerAction = 'kill' | 'wait' | 'remove' | 'view';
 
-const ACTIONS: Readonly<Record<Deed, { readonly inTask: Action; readonly standalone: Action }>> = {
+const ACTIONS: Readonly<Record<ContainerAction, { readonly inTask: Action; readonly standalone: Action }>> = {
   kill: { inTask: 'kill_nested_containers', standalone: 'kill_standalone_containers' },
   wait: { inTask: 'wait_nested_containers', standalone: 'wait_standalone_containers' },
   remove: { inTask: 'remove_nested_containers', standalone: 'remove_standalone_containers' },
@@ -36,31 +36,31 @@ const ENGINE_FORBIDDEN = reject(
   'Cannot launch a container of a Docker Engine, whose image may run as root: the masters have --no-root-submissions. Use type MESOS',
 );
 
-export function refuseDeed(asked: Asked, view: AgentView, deed: Deed, id: mesos.ContainerID): Rejection | undefined {
+export function authorizeContainerAction(auth: AuthorizationContext, view: AgentView, action: ContainerAction, id: mesos.ContainerID): Rejection | undefined {
   const object = objectOfContainer(view, id);
-  const { inTask, standalone } = ACTIONS[deed];
-  const isAllowed = object === undefined ? asked.approves(standalone) : asked.approves(inTask, object);
+  const { inTask, standalone } = ACTIONS[action];
+  const isAllowed = object === undefined ? auth.approves(standalone) : auth.approves(inTask, object);
   return isAllowed ? undefined : FORBIDDEN;
 }
 
 /** Returns a predicate for the containers that the caller may view. It skips the lookup if the caller may view all. */
-export function sightOf(
-  asked: Asked & Pick<Exchange, 'approvesAll'>,
+export function containerVisibilityFilter(
+  auth: AuthorizationContext & Pick<Exchange, 'approvesAll'>,
   view: AgentView,
 ): (id: mesos.ContainerID) => boolean {
   const { inTask, standalone } = ACTIONS.view;
-  if (asked.approvesAll(inTask) && asked.approvesAll(standalone)) return () => true;
-  return (id) => refuseDeed(asked, view, 'view', id) === undefined;
+  if (auth.approvesAll(inTask) && auth.approvesAll(standalone)) return () => true;
+  return (id) => authorizeContainerAction(auth, view, 'view', id) === undefined;
 }
 
 /** Authorizes attaching to a container's input or output. Standalone containers cannot be attached to. */
-export function refuseAttaching(
-  asked: Asked,
+export function authorizeAttach(
+  auth: AuthorizationContext,
   view: AgentView,
   stream: 'input' | 'output',
   id: mesos.ContainerID,
 ): Rejection | undefined {
-  return asked.approves(`attach_containers_${stream}`, objectOfContainer(view, id)) ? undefined : FORBIDDEN;
+  return auth.approves(`attach_containers_${stream}`, objectOfContainer(view, id)) ? undefined : FORBIDDEN;
 }
 
 export interface LaunchedContainer {
@@ -72,26 +72,26 @@ export interface LaunchedContainer {
 }
 
 /** Authorizes a container launch. A `container_session` lasts only while its client is connected. */
-export function refuseLaunch(
-  asked: Asked,
+export function authorizeContainerLaunch(
+  auth: AuthorizationContext,
   view: AgentView,
   what: 'container' | 'container_session',
   { command, container, container_id: id, userScope }: LaunchedContainer,
 ): Rejection | undefined {
   // The new container inherits the user of its parent. An executor does not gain the rights of its tasks' users.
-  const object = objectOfContainer(view, asked.caller.claims === undefined ? (id.parent ?? id) : outermost(id));
-  if (rootPowerOf(container) !== undefined && !mayBeRoot(asked, object?.value)) return FORBIDDEN;
+  const object = objectOfContainer(view, auth.caller.claims === undefined ? (id.parent ?? id) : outermost(id));
+  if (rootEquivalenceReason(container) !== undefined && !mayBeRoot(auth, object?.value)) return FORBIDDEN;
   const user = hostUserOf(command?.user, userScope) ?? object?.value;
-  if (view.forbidsRoot === true && isRootUser(user ?? accountName())) return ROOT_FORBIDDEN;
-  if (view.forbidsRoot === true && isEngineContainer(container)) return ENGINE_FORBIDDEN;
+  if (view.forbidsRoot === true && isRootUser(user ?? currentUserName())) return ROOT_FORBIDDEN;
+  if (view.forbidsRoot === true && isDockerEngineContainer(container)) return ENGINE_FORBIDDEN;
   if (object === undefined)
-    return asked.approves('launch_standalone_containers', user === undefined ? undefined : { value: user })
+    return auth.approves('launch_standalone_containers', user === undefined ? undefined : { value: user })
       ? undefined
       : FORBIDDEN;
   const isAllowed =
-    asked.approves(`launch_nested_${what}s_under_parent_with_user`, object) &&
-    asked.approves(`launch_nested_${what}s_as_user`, { ...object, value: user });
-  return isAllowed && mayBecome(asked, object.value, user) ? undefined : FORBIDDEN;
+    auth.approves(`launch_nested_${what}s_under_parent_with_user`, object) &&
+    auth.approves(`launch_nested_${what}s_as_user`, { ...object, value: user });
+  return isAllowed && mayBecome(auth, object.value, user) ? undefined : FORBIDDEN;
 }
 
 /** Returns the host user to authorize, or undefined for that of the parent container. */
@@ -101,13 +101,13 @@ function hostUserOf(named: string | undefined, scope: UserScope | undefined): st
 }
 
 /** Prevents a non-root executor from launching a container as another user. ACLs do not cover executors. */
-function mayBecome({ caller }: Asked, own: string | undefined, wanted: string | undefined): boolean {
+function mayBecome({ caller }: AuthorizationContext, own: string | undefined, wanted: string | undefined): boolean {
   return caller.claims === undefined || isRootUser(own) || wanted === own;
 }
 
 /**
  * Whether the caller may launch a container that has root-equivalent privileges. Masters apply the same rule to tasks.
  */
-function mayBeRoot({ caller }: Asked, own: string | undefined): boolean {
+function mayBeRoot({ caller }: AuthorizationContext, own: string | undefined): boolean {
   return caller.claims === undefined ? mayActAsRoot(caller) : isRootUser(own);
 }

@@ -3,7 +3,7 @@
  * without TLS or tokens run on a secured agent. The result is cached per connection.
  */
 import type { Socket } from 'node:net';
-import { plainIp } from '../../../net/ip.js';
+import { unmapIpv4 } from '../../../net/ip.js';
 import { type CallingContainer, ContainerCallers } from '../../../runtime/callers/container-callers.js';
 import type { ExecutorClaims } from '../../../security/caller.js';
 import type { AgentView, ExecutorView } from '../core/model/view.js';
@@ -26,7 +26,7 @@ export class ExecutorCallers {
 
   /** Records a connection. Must be called as soon as it is accepted. */
   accept(socket: Socket): void {
-    const end = endOf(socket);
+    const end = remoteEndpointOf(socket);
     this.#newest.set(end, socket);
     socket.once('close', () => {
       if (this.#newest.get(end) === socket) this.#newest.delete(end);
@@ -46,10 +46,10 @@ export class ExecutorCallers {
     const { localAddress, localPort, remoteAddress, remotePort } = socket;
     if (localAddress === undefined || remoteAddress === undefined) return undefined;
     const connection = {
-      server: { ip: plainIp(localAddress), port: localPort ?? 0 },
-      client: { ip: plainIp(remoteAddress), port: remotePort ?? 0 },
+      server: { ip: unmapIpv4(localAddress), port: localPort ?? 0 },
+      client: { ip: unmapIpv4(remoteAddress), port: remotePort ?? 0 },
     };
-    const end = endOf(socket);
+    const end = remoteEndpointOf(socket);
     const isOpen = () => !socket.destroyed && this.#newest.get(end) === socket;
     const containerId = await this.#callers.find(connection, isOpen);
     const executor = this.#programs().find(({ container }) => container.id === containerId);
@@ -74,6 +74,6 @@ function containerOf({ container: { id, phase, pid } }: ExecutorView): readonly 
   return phase === 'running' && pid !== undefined ? [{ id, pid }] : [];
 }
 
-function endOf({ remoteAddress, remotePort }: Socket): string {
+function remoteEndpointOf({ remoteAddress, remotePort }: Socket): string {
   return `${remoteAddress} ${remotePort}`;
 }

@@ -8,7 +8,7 @@ import type * as executor from '../../../wire/gen/executor.js';
 import type { AgentView } from '../core/model/view.js';
 
 /** Rejects a call whose ids differ from the caller's claims. Unknown ids are left for the core to reject. */
-export function refuseImpostor(
+export function verifyExecutorClaims(
   { claims, principal, proof }: Caller,
   { executor_id, framework_id }: executor.Call,
   view: AgentView | undefined,

@@ -4,7 +4,7 @@
  */
 import { realpathSync } from 'node:fs';
 import type { Exchange } from '../../../http/exchange.js';
-import type { FileJudge } from '../../../runtime/sandbox/files.js';
+import type { FileAuthorizer } from '../../../runtime/sandbox/files.js';
 import type { Action } from '../../../security/rules/actions.js';
 import type { AgentView } from '../core/model/view.js';
 import { objectOfSandbox } from './objects.js';
@@ -17,11 +17,11 @@ const EXECUTOR_DEPTH = 6;
  * Returns a predicate for the resolved host paths that the caller may read, or undefined if it may read all. `view` is
  * undefined during recovery.
  */
-export function fileJudge(
+export function createFileAuthorizer(
   exchange: Pick<Exchange, 'approves' | 'approvesAll'>,
   { view, workDir }: { readonly view: AgentView | undefined; readonly workDir: string },
   sandboxActions: readonly Action[] = ['access_sandboxes'],
-): FileJudge | undefined {
+): FileAuthorizer | undefined {
   if (sandboxActions.every((action) => exchange.approvesAll(action)) && exchange.approvesAll('access_mesos_logs'))
     return undefined;
   const top = `${realpathSync(workDir)}/`;

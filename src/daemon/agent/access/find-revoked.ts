@@ -15,7 +15,7 @@ export function createFindRevoked(masters: () => readonly string[], trust: Trust
     const body = encodeTicketReview(callers);
     for (const master of masters()) {
       const address = parseAddress(master);
-      const revoked = isRejection(address) ? undefined : await ask(address, body, trust).catch(() => undefined);
+      const revoked = isRejection(address) ? undefined : await queryMaster(address, body, trust).catch(() => undefined);
       if (revoked !== undefined) return revoked;
     }
     return [];
@@ -23,7 +23,7 @@ export function createFindRevoked(masters: () => readonly string[], trust: Trust
 }
 
 /** Follows one redirect. Returns undefined if the master has no answer. */
-async function ask(address: Address, body: string, trust: Trust, isRedirected = false): Promise<number[] | undefined> {
+async function queryMaster(address: Address, body: string, trust: Trust, isRedirected = false): Promise<number[] | undefined> {
   const response = await sendRequest({
     address,
     path: TICKET_REVIEW_PATH,
@@ -36,5 +36,5 @@ async function ask(address: Address, body: string, trust: Trust, isRedirected = 
   const text = (await readBody(response, { maxBytes: MAX_RESPONSE_BYTES, timeoutMs: TIMEOUT_MS })).toString('utf8');
   if (response.status === 200) return [...(JSON.parse(text) as { readonly revoked: number[] }).revoked];
   const leader = parseLocation(response.headers.location ?? '');
-  return response.status !== 307 || isRedirected || isRejection(leader) ? undefined : ask(leader, body, trust, true);
+  return response.status !== 307 || isRedirected || isRejection(leader) ? undefined : queryMaster(leader, body, trust, true);
 }

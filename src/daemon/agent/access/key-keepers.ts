@@ -17,7 +17,7 @@ export function ownKeyDirectories(workDir: string): readonly string[] {
  * Describes the master keys that the user owns, or returns undefined. The agent's own user is exempt, because its tasks
  * gain nothing that the agent lacks.
  */
-export async function findKeptKeys(workDir: string, { uid }: UserIds): Promise<string | undefined> {
+export async function findKeysOwnedBy(workDir: string, { uid }: UserIds): Promise<string | undefined> {
   if (uid === process.getuid?.()) return undefined;
   for (const master of await findLocalMasters(workDir)) {
     const found = await stat(securityDirectory(master)).catch(() => undefined);

@@ -2,7 +2,7 @@
  * Builds the authorization objects of tasks, executors and containers: the user, the framework principal and the
  * allocation role. The user defaults to the agent's.
  */
-import { accountName } from '../../../base/system/account.js';
+import { currentUserName } from '../../../base/system/account.js';
 import type { ActionObject } from '../../../security/rules/approver.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { rolesOfFramework } from '../../../wire/validation/framework-info.js';
@@ -14,13 +14,13 @@ import type { LaunchRequest } from '../core/protocol.js';
 export function objectOfFramework({ completedTasks, info, tasks }: FrameworkView): ActionObject {
   const ofTasks = [...tasks.values(), ...completedTasks].flatMap((task) => allocationRoleOf(task.info.resources) ?? []);
   const roles = [...new Set([...rolesOfFramework(info), ...ofTasks])];
-  return { owner: info.principal ?? '', roles, value: info.user || accountName() };
+  return { owner: info.principal ?? '', roles, value: info.user || currentUserName() };
 }
 
 export function objectOfTask(info: mesos.FrameworkInfo, task: Pick<TaskView, 'info'>): ActionObject {
   const { command, executor, resources } = task.info;
   const role = allocationRoleOf(resources) ?? allocationRoleOf(executor?.resources);
-  return { ...belongingTo(info, role), value: command?.user || executor?.command?.user || info.user || accountName() };
+  return { ...belongingTo(info, role), value: command?.user || executor?.command?.user || info.user || currentUserName() };
 }
 
 /** Returns undefined for a task of a group, whose sandbox is inside that of its executor. */
@@ -28,7 +28,7 @@ export function objectOfLaunch({ executor, framework, task, within }: LaunchRequ
   if (within !== undefined) return undefined;
   const { command, resources } = executor ?? task;
   const role = allocationRoleOf(resources) ?? allocationRoleOf(task.resources);
-  return { ...belongingTo(framework, role), value: command?.user || framework.user || accountName() };
+  return { ...belongingTo(framework, role), value: command?.user || framework.user || currentUserName() };
 }
 
 /** Returns the executor's authorization object. A generated command executor uses that of its task. */
@@ -41,7 +41,7 @@ export function objectOfExecutor(
   const object =
     info === undefined && task !== undefined
       ? objectOfTask(framework, task)
-      : { ...belongingTo(framework, role), value: info?.command?.user || framework.user || accountName() };
+      : { ...belongingTo(framework, role), value: info?.command?.user || framework.user || currentUserName() };
   return { ...object, rootContainer: container.id };
 }
 

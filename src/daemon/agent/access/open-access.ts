@@ -5,7 +5,7 @@ import { MesoError } from '../../../base/error.js';
 import { systemClock } from '../../../base/system/clock.js';
 import type { Logger } from '../../../base/system/logger.js';
 import type { Authenticator } from '../../../http/authenticator.js';
-import { Guesses } from '../../../http/guesses.js';
+import { LoginRateLimiter } from '../../../http/guesses.js';
 import type { SecurePort } from '../../../net/secure-port.js';
 import type { Acls } from '../../../security/rules/acls.js';
 import type { Approver } from '../../../security/rules/approver.js';
@@ -14,10 +14,10 @@ import type { AgentAccessConfig } from '../../config/agent-access-flags.js';
 import type { AgentConfig } from '../../config/agent-config.js';
 import { readCredentials } from '../../http/callers/credentials.js';
 import {
-  type AskedRealm,
+  type AuthenticatedRealm,
   type RealmMode,
   RequestAuthenticator,
-  type TokenReader,
+  type TokenVerifier,
 } from '../../http/callers/request-authenticator.js';
 import type { SecurityMode } from '../../security/security-mode.js';
 import { checkpointDirectory } from '../checkpoint/location.js';
@@ -36,7 +36,7 @@ export interface AgentAccessOptions {
   readonly port?: SecurePort | undefined;
   /** The cluster's security settings. Undefined in an unsecured cluster. */
   readonly secured?:
-    | { readonly mode: Exclude<SecurityMode, 'off'>; readonly tickets: TokenReader; readonly findRevoked: FindRevoked }
+    | { readonly mode: Exclude<SecurityMode, 'off'>; readonly tickets: TokenVerifier; readonly findRevoked: FindRevoked }
     | undefined;
 }
 
@@ -79,7 +79,7 @@ export async function openAgentAccess(options: AgentAccessOptions): Promise<Agen
     clock: systemClock,
     modeOf: (realm) => modes[realm],
     credentials: file?.credentials,
-    guesses: new Guesses(),
+    guesses: new LoginRateLimiter(),
     tokens: tokens.filter((reader) => reader !== undefined),
   });
   const inner = new AgentAuthenticator({
@@ -94,7 +94,7 @@ export async function openAgentAccess(options: AgentAccessOptions): Promise<Agen
   return { approver, authenticator, executorKey, driverKey, refusesPlain, port: port && { ...port, plain: 'taken' } };
 }
 
-function chooseModes(config: AgentAccessConfig, security: SecurityMode): Readonly<Record<AskedRealm, RealmMode>> {
+function chooseModes(config: AgentAccessConfig, security: SecurityMode): Readonly<Record<AuthenticatedRealm, RealmMode>> {
   const isSecured = security === 'required';
   const readers = config.authenticatesReaders ?? isSecured;
   const operators = config.authenticatesOperators ?? isSecured;

@@ -1,18 +1,18 @@
 /** Verifies tickets that the masters issued for this agent. */
 import { reject } from '../../../base/rejection.js';
 import type { KeyRing } from '../../../net/key-ring.js';
-import { isTicket, readTicket } from '../../../security/tickets/tickets.js';
-import type { TokenReader } from '../../http/callers/request-authenticator.js';
+import { isTicket, verifyTicket } from '../../../security/tickets/tickets.js';
+import type { TokenVerifier } from '../../http/callers/request-authenticator.js';
 
 const NOT_YET = reject('unauthenticated', 'The ticket does not count: this agent has no id yet');
 
 /** `findAgentId` returns undefined until a master has admitted the agent. */
-export function ticketReader(keys: KeyRing, findAgentId: () => string | undefined): TokenReader {
+export function ticketReader(keys: KeyRing, findAgentId: () => string | undefined): TokenVerifier {
   return (token, nowMs) => {
     if (!isTicket(token)) return undefined;
     const audience = findAgentId();
     return audience === undefined
       ? NOT_YET
-      : readTicket(token, { audience, nowMs, authorities: keys.identity.authorities });
+      : verifyTicket(token, { audience, nowMs, authorities: keys.identity.authorities });
   };
 }

@@ -6,12 +6,12 @@
  */
 import type { Socket } from 'node:net';
 import { reject } from '../../../base/rejection.js';
-import { type Asking, type Authenticator, type Proven, Unproven } from '../../../http/authenticator.js';
-import { type Caller, isServices } from '../../../security/caller.js';
+import { type RequestCredentials, type Authenticator, type AuthenticationOutcome, AuthenticationFailure } from '../../../http/authenticator.js';
+import { type Caller, isServicesCaller } from '../../../security/caller.js';
 import { MAX_REVIEWED_TICKETS } from '../../../security/tickets/ticket-review.js';
 
 const REVIEW_MS = 3_000;
-const REVOKED = new Unproven(
+const REVOKED = new AuthenticationFailure(
   reject('unauthenticated', 'The ticket was revoked: its account or token was deleted, was changed or has expired'),
   { 'WWW-Authenticate': 'Bearer realm="mesoctl-agent"' },
 );
@@ -42,15 +42,15 @@ export class TicketRevocation implements Authenticator {
     this.#inner.onConnection?.(socket);
   }
 
-  authenticate(...[asking, realm]: Parameters<Authenticator['authenticate']>): Proven | Promise<Proven> {
+  authenticate(...[asking, realm]: Parameters<Authenticator['authenticate']>): AuthenticationOutcome | Promise<AuthenticationOutcome> {
     const proven = this.#inner.authenticate(asking, realm);
     return proven instanceof Promise ? proven.then((it) => this.#track(it, asking)) : this.#track(proven, asking);
   }
 
-  #track(caller: Proven, { request }: Asking): Proven {
-    if (caller instanceof Unproven || caller.proof !== 'ticket') return caller;
+  #track(caller: AuthenticationOutcome, { request }: RequestCredentials): AuthenticationOutcome {
+    if (caller instanceof AuthenticationFailure || caller.proof !== 'ticket') return caller;
     // These callers have no account that could be revoked.
-    if (caller.level === undefined || caller.isRoot === true || isServices(caller)) return caller;
+    if (caller.level === undefined || caller.isRoot === true || isServicesCaller(caller)) return caller;
     const key = JSON.stringify(caller);
     const ticket = this.#tickets.get(key) ?? { caller, sockets: new Set(), isRevoked: false };
     if (ticket.isRevoked) return REVOKED;

@@ -11,7 +11,7 @@ import Sqlite, { type Database } from 'better-sqlite3';
 import { MesoError } from '../../../base/error.js';
 import { checkpointError, corrupt } from './checkpoint-error.js';
 import { checkpointFile } from './location.js';
-import { bringBackJournal } from './own-room.js';
+import { restoreJournal } from './own-room.js';
 import { createTables } from './tables.js';
 
 /**
@@ -29,7 +29,7 @@ export function openCheckpointFile(directory: string): Database {
   let database: Database | undefined;
   try {
     mkdirSync(directory, { recursive: true, mode: 0o700 });
-    bringBackJournal(file);
+    restoreJournal(file);
     database = new Sqlite(file, { timeout: 0 });
     lock(database, file);
     prepare(database, file);

@@ -12,7 +12,7 @@ import { isDiskFull } from '../../../base/system/disk-full.js';
 import { checkpointError } from './checkpoint-error.js';
 import { openCheckpointFile } from './checkpoint-file.js';
 import { checkpointFile } from './location.js';
-import { makeRoom, putJournalAside, rewindJournal } from './own-room.js';
+import { reserveCheckpointSpace, preserveJournal, rewindJournal } from './own-room.js';
 import { CheckpointTables } from './tables.js';
 import type { CheckpointReply, CheckpointRequest, CheckpointWorkerData } from './worker-messages.js';
 
@@ -23,20 +23,20 @@ let database: Database | undefined;
 let tables: CheckpointTables | undefined;
 
 /** Reserved before the first commit, because the first task can fill the disk at once. It holds the exits of some hundred tasks. */
-const INITIAL_ROOM_BYTES = 256 * 1024;
+const INITIAL_RESERVE_BYTES = 256 * 1024;
 /** The full reserve follows after the agent's busy start, and is topped up as records grow. */
-const FIRST_ROOM_MS = 1_000;
-const ROOM_INTERVAL_MS = 60_000;
-let roomTimer: NodeJS.Timeout | undefined;
-let making: Generator<void, void> | undefined;
+const FIRST_RESERVE_DELAY_MS = 1_000;
+const RESERVE_INTERVAL_MS = 60_000;
+let reserveTimer: NodeJS.Timeout | undefined;
+let reservation: Generator<void, void> | undefined;
 
-function answer(request: CheckpointRequest): CheckpointReply {
+function handleRequest(request: CheckpointRequest): CheckpointReply {
   switch (request.kind) {
     case 'load':
       assert(database === undefined, 'the checkpoint is opened once');
       database = openCheckpointFile(directory);
       tables = new CheckpointTables(database);
-      seeToRoomAfter(FIRST_ROOM_MS);
+      scheduleReservation(FIRST_RESERVE_DELAY_MS);
       return { kind: 'loaded', records: tables.readAll() };
     case 'commit':
       commit(request);
@@ -57,56 +57,56 @@ function commit({ changes, durability }: Extract<CheckpointRequest, { readonly k
   }
 }
 
-function reserveInitialRoom(): void {
+function reserveInitialSpace(): void {
   try {
-    Array.from(makeRoom(present(database, 'the checkpoint is open'), file, INITIAL_ROOM_BYTES));
+    Array.from(reserveCheckpointSpace(present(database, 'the checkpoint is open'), file, INITIAL_RESERVE_BYTES));
   } catch {
     // It is tried again later. A broken disk fails the next request.
   }
 }
 
 function close(): void {
-  clearTimeout(roomTimer);
+  clearTimeout(reserveTimer);
   if (database === undefined) return;
   try {
-    making?.return();
+    reservation?.return();
   } catch {
     // The next reservation cleans up the leftovers.
   }
-  putJournalAside(database, file);
+  preserveJournal(database, file);
   database.close();
 }
 
-function seeToRoomAfter(waitMs: number): void {
-  roomTimer = setTimeout(() => {
-    making = makeRoom(present(database, 'the checkpoint is open'), file);
-    continueRoom(making);
+function scheduleReservation(waitMs: number): void {
+  reserveTimer = setTimeout(() => {
+    reservation = reserveCheckpointSpace(present(database, 'the checkpoint is open'), file);
+    continueReservation(reservation);
   }, waitMs);
 }
 
 /** Runs one reservation step, then yields to pending requests. */
-function continueRoom(steps: Generator<void, void>): void {
+function continueReservation(steps: Generator<void, void>): void {
   try {
     if (steps.next().done !== true) {
-      roomTimer = setTimeout(() => continueRoom(steps));
+      reserveTimer = setTimeout(() => continueReservation(steps));
       return;
     }
   } catch {
     // A failed reservation is not fatal. A broken disk fails the next request.
   }
-  making = undefined;
-  seeToRoomAfter(ROOM_INTERVAL_MS);
+  reservation = undefined;
+  scheduleReservation(RESERVE_INTERVAL_MS);
 }
 
 port.on('message', (request: CheckpointRequest) => {
   let reply: CheckpointReply;
   try {
-    reply = answer(request);
+    reply = handleRequest(request);
   } catch (error) {
     const kind = request.kind === 'commit' && isDiskFull(directory, error) ? 'full' : 'failed';
     reply = { kind, error: flattenError(checkpointError(file, error)) };
   }
   port.postMessage(reply);
-  if (reply.kind === 'loaded') reserveInitialRoom();
+  if (reply.kind === 'loaded') reserveInitialSpace();
   if (request.kind === 'close') port.close();
 });

@@ -29,7 +29,7 @@ const JOURNAL_BYTES = 6 * 1024 * 1024;
 /** Reserved size of free database pages, enough for a few thousand task exits. */
 const FREE_BYTES = 4 * 1024 * 1024;
 /** The WAL and the free pages are each limited to the file system size divided by this number. */
-const SMALL_PART = 32;
+const DISK_SIZE_DIVISOR = 32;
 /** The WAL and the free pages each take at most this fraction of the free space. */
 const MAX_SHARE_OF_FREE = 1 / 8;
 const SLICE_BYTES = 256 * 1024;
@@ -37,22 +37,22 @@ const AUTOCHECKPOINT_PAGES = 1_000;
 const WAL_HEADER_BYTES = 32;
 
 const journalOf = (file: string) => `${file}-wal`;
-const keptJournalOf = (file: string) => `${file}-room`;
+const savedJournalOf = (file: string) => `${file}-room`;
 
 /** Restores the saved WAL file before the database is opened. A failure only loses the reserve. */
-export function bringBackJournal(file: string): void {
-  if (existsSync(journalOf(file)) || !existsSync(keptJournalOf(file))) return;
+export function restoreJournal(file: string): void {
+  if (existsSync(journalOf(file)) || !existsSync(savedJournalOf(file))) return;
   try {
-    const descriptor = openSync(keptJournalOf(file), 'r+');
+    const descriptor = openSync(savedJournalOf(file), 'r+');
     try {
       writeSync(descriptor, Buffer.alloc(WAL_HEADER_BYTES), 0, WAL_HEADER_BYTES, 0);
       fsyncSync(descriptor);
     } finally {
       closeSync(descriptor);
     }
-    renameSync(keptJournalOf(file), journalOf(file));
+    renameSync(savedJournalOf(file), journalOf(file));
   } catch {
-    rmSync(keptJournalOf(file), { force: true });
+    rmSync(savedJournalOf(file), { force: true });
   }
 }
 
@@ -60,11 +60,11 @@ export function bringBackJournal(file: string): void {
  * Flushes and renames the WAL so that SQLite does not delete it. The caller must close the database without further
  * writes.
  */
-export function putJournalAside(database: Database, file: string): void {
+export function preserveJournal(database: Database, file: string): void {
   try {
     const [state] = database.pragma('wal_checkpoint(FULL)') as { busy: number; log: number; checkpointed: number }[];
     if (state?.busy === 0 && state.log >= 0 && state.log === state.checkpointed)
-      renameSync(journalOf(file), keptJournalOf(file));
+      renameSync(journalOf(file), savedJournalOf(file));
   } catch {
     // The WAL was not fully flushed, so it stays in place, as after a crash.
   }
@@ -74,13 +74,13 @@ export function putJournalAside(database: Database, file: string): void {
  * Reserves the space that is missing, in small steps so that commits can run in between. It reserves less on a disk that is nearly
  * full, and at most `maxBytes` each for the log and the database. Throws what SQLite and the file system throw.
  */
-export function* makeRoom(
+export function* reserveCheckpointSpace(
   database: Database,
   file: string,
   maxBytes = Number.POSITIVE_INFINITY,
 ): Generator<void, void> {
   const { blocks, bavail, bsize } = statfsSync(dirname(file));
-  const sizeOf = (bytes: number) => Math.min(bytes, Math.floor((blocks * bsize) / SMALL_PART));
+  const sizeOf = (bytes: number) => Math.min(bytes, Math.floor((blocks * bsize) / DISK_SIZE_DIVISOR));
   const [journalBytes, freeBytes] = [sizeOf(JOURNAL_BYTES), sizeOf(FREE_BYTES)];
   const pageBytes = database.pragma('page_size', { simple: true }) as number;
   const pages = Math.floor((journalBytes / pageBytes) * (2 / 3));

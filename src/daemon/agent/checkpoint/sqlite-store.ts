@@ -73,7 +73,7 @@ export class SqliteCheckpointStore implements CheckpointStore {
   }
 
   async load(): Promise<CheckpointState> {
-    const reply = await this.#ask({ kind: 'load' }, LOAD_TIMEOUT_MS);
+    const reply = await this.#sendRequest({ kind: 'load' }, LOAD_TIMEOUT_MS);
     assert(reply.kind === 'loaded', 'load is answered by loaded');
     try {
       return decodeRecords(reply.records);
@@ -98,7 +98,7 @@ export class SqliteCheckpointStore implements CheckpointStore {
     this.#closing.abort();
     if (this.#failure === undefined) {
       await this.#committing;
-      await this.#ask({ kind: 'close' }, CLOSE_TIMEOUT_MS).catch(() => undefined);
+      await this.#sendRequest({ kind: 'close' }, CLOSE_TIMEOUT_MS).catch(() => undefined);
     }
     this.#fail(new MesoError('INTERNAL', 'the checkpoint is closed'));
     await this.#worker.terminate();
@@ -132,7 +132,7 @@ export class SqliteCheckpointStore implements CheckpointStore {
   async #write(request: CheckpointRequest): Promise<void> {
     let isFull = false;
     for (;;) {
-      const reply = await this.#ask(request, COMMIT_TIMEOUT_MS);
+      const reply = await this.#sendRequest(request, COMMIT_TIMEOUT_MS);
       if (reply.kind !== 'full') {
         assert(reply.kind === 'committed', 'commit is answered by committed');
         if (isFull) this.onFull(undefined);
@@ -146,7 +146,7 @@ export class SqliteCheckpointStore implements CheckpointStore {
     }
   }
 
-  #ask(request: CheckpointRequest, timeoutMs: number): Promise<CheckpointReply> {
+  #sendRequest(request: CheckpointRequest, timeoutMs: number): Promise<CheckpointReply> {
     return new Promise((resolve, reject) => {
       if (this.#failure !== undefined) {
         reject(this.#failure);

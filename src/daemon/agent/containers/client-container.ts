@@ -7,15 +7,15 @@ import { type Deferred, deferred } from '../../../runtime/deferred.js';
 import type * as checkpoint from '../../../wire/gen/mesoctl-checkpoint.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { toContainerRow } from '../core/model/container-row.js';
-import type { SandboxPlace } from './client-sandboxes.js';
-import type { ContainerEnd } from './container-end.js';
+import type { ClientSandboxLocation } from './client-sandboxes.js';
+import type { ContainerExit } from './container-end.js';
 import type { LaunchCall } from './launch-spec.js';
 
 /** The properties that a nested container inherits from its parent. */
-export interface OuterContainer {
+export interface ParentContainer {
   /** The id used by the containerizer. */
   readonly containerId: string;
-  readonly sandbox: SandboxPlace;
+  readonly sandbox: ClientSandboxLocation;
   readonly user?: string | undefined;
   /** Persistent volumes in the parent's sandbox, which nested containers may request. */
   readonly volumes?: readonly ContainerVolume[] | undefined;
@@ -28,17 +28,17 @@ export interface ClientContainer {
   readonly containerId: string;
   readonly phase: 'launching' | 'running' | 'over';
   /** Resolves on exit, or to undefined if the container never ran. */
-  readonly ended: Promise<ContainerEnd | undefined>;
+  readonly ended: Promise<ContainerExit | undefined>;
 }
 
-export interface ClientRun extends ClientContainer, OuterContainer {
+export interface ClientRun extends ClientContainer, ParentContainer {
   phase: ClientContainer['phase'];
   /** The parent's containerizer id. Undefined for a standalone container. */
   readonly outerId: string | undefined;
-  readonly outerVolumes?: OuterContainer['volumes'];
+  readonly outerVolumes?: ParentContainer['volumes'];
   /** Aborts the launch. */
   readonly launching: AbortController;
-  readonly end: Deferred<ContainerEnd | undefined>;
+  readonly end: Deferred<ContainerExit | undefined>;
   /** The checkpoint row, once written. */
   row: checkpoint.Container | undefined;
 }
@@ -46,7 +46,7 @@ export interface ClientRun extends ClientContainer, OuterContainer {
 export type NewClientRun = Pick<ClientRun, 'id' | 'containerId' | 'outerId' | 'outerVolumes' | 'sandbox' | 'user'>;
 
 export function createClientRun(run: NewClientRun): ClientRun {
-  const end = deferred<ContainerEnd | undefined>();
+  const end = deferred<ContainerExit | undefined>();
   return { ...run, phase: 'launching', ended: end.promise, launching: new AbortController(), end, row: undefined };
 }
 

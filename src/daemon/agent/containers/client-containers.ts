@@ -10,33 +10,33 @@ import { MesoError, messageOf } from '../../../base/error.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { randomUuid } from '../../../base/system/random.js';
-import { Slots } from '../../../base/system/slots.js';
+import { Semaphore } from '../../../base/system/slots.js';
 import type { Containerizer, ContainerSpec, ContainerTermination } from '../../../runtime/containerizer.js';
 import type * as checkpoint from '../../../wire/gen/mesoctl-checkpoint.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { CheckpointStore } from '../checkpoint/checkpoint-store.js';
-import type { ContainerFate } from '../core/protocol.js';
+import type { RecoveredContainerState } from '../core/protocol.js';
 import type { ContainerImages } from '../images/container-images.js';
-import type { Host } from '../sessions/host.js';
+import type { ExecTarget } from '../sessions/host.js';
 import {
   type ClientContainer,
   type ClientRun,
   createClientRun,
   fromClientRow,
-  type OuterContainer,
+  type ParentContainer,
   toClientRow,
 } from './client-container.js';
 import type { ClientSandboxes } from './client-sandboxes.js';
-import { type ContainerEnd, describeEnd } from './container-end.js';
+import { type ContainerExit, toContainerExit } from './container-end.js';
 import { formatContainerId } from './container-id.js';
-import { findLaunchFault, type LaunchCall, launchSpec } from './launch-spec.js';
+import { validateLaunchCall, type LaunchCall, launchSpec } from './launch-spec.js';
 
 /** Limit on live client containers. Each needs a supervisor, and none is deducted from the agent's offers. */
 const MAX_LIVE = 1_000;
 const MAX_REMEMBERED = 1_000;
-const MAX_MADE_AT_ONCE = 8;
+const MAX_CONCURRENT_LAUNCHES = 8;
 const SIGKILL = 9;
-const END_PATIENCE_MS = 5_000;
+const SHUTDOWN_TIMEOUT_MS = 5_000;
 
 export interface ClientContainersOptions {
   readonly containerizer: Pick<Containerizer, 'launch' | 'destroy' | 'signal'>;
@@ -45,8 +45,8 @@ export interface ClientContainersOptions {
   readonly images: Pick<ContainerImages, 'find' | 'release'>;
   readonly logger: Logger;
   /** The running container of a task or an executor. */
-  findTaskContainer(id: mesos.ContainerID): OuterContainer | undefined;
-  userOf(call: LaunchCall, outer: OuterContainer | undefined): string | undefined;
+  findTaskContainer(id: mesos.ContainerID): ParentContainer | undefined;
+  userOf(call: LaunchCall, outer: ParentContainer | undefined): string | undefined;
   /**
    * Creates the sandbox, fetches its files and returns the container spec. Throws DISK if the sandbox cannot be
    * created.
@@ -61,7 +61,7 @@ export class ClientContainers {
   readonly #byContainer = new Map<string, ClientRun>();
   /** Exited containers, oldest first. */
   readonly #remembered = new Set<ClientRun>();
-  readonly #slots = new Slots(MAX_MADE_AT_ONCE);
+  readonly #slots = new Semaphore(MAX_CONCURRENT_LAUNCHES);
   #isLeaving = false;
 
   constructor(options: ClientContainersOptions) {
@@ -82,7 +82,7 @@ export class ClientContainers {
    * Applies the recovered container states and resolves once they are durable. Drops containers that never started or
    * have no recorded exit.
    */
-  async settle(fates: ReadonlyMap<string, ContainerFate>): Promise<void> {
+  async settle(fates: ReadonlyMap<string, RecoveredContainerState>): Promise<void> {
     const ends: Promise<void>[] = [];
     for (const run of [...this.#runs.values()]) {
       const fate = fates.get(run.containerId);
@@ -95,7 +95,7 @@ export class ClientContainers {
     await Promise.all(ends);
     const isRunning = (id: string) => fates.get(id)?.state === 'running';
     for (const { outerId } of [...this.#runs.values()])
-      if (outerId !== undefined && !isRunning(outerId)) this.#forgetInside(outerId);
+      if (outerId !== undefined && !isRunning(outerId)) this.#removeChildren(outerId);
     await this.#options.sandboxes.takeOver((id) => this.find({ value: id })?.phase === 'running');
   }
 
@@ -137,7 +137,7 @@ export class ClientContainers {
   }
 
   /** Returns the container as an exec target. As in Mesos, standalone containers do not support exec. */
-  findHost(id: mesos.ContainerID): Host | undefined {
+  findHost(id: mesos.ContainerID): ExecTarget | undefined {
     const run = this.#runs.get(formatContainerId(id));
     const launch = run?.row?.client?.launch;
     if (run?.phase !== 'running' || launch === undefined || this.#isStandalone(id)) return undefined;
@@ -153,7 +153,7 @@ export class ClientContainers {
   /** Signals the container. Any signal aborts a launch in progress. */
   async signal({ containerId }: ClientContainer, signalNumber: number): Promise<void> {
     const run = this.#byContainer.get(containerId);
-    if (run?.phase === 'launching') await this.#giveUp(run);
+    if (run?.phase === 'launching') await this.#abortLaunch(run);
     else await this.#options.containerizer.signal(containerId, signalNumber);
   }
 
@@ -178,7 +178,7 @@ export class ClientContainers {
   onTerminated(termination: ContainerTermination): Promise<void> | undefined {
     const run = this.#byContainer.get(termination.containerId);
     const ended = run && this.#end(run, termination);
-    this.#forgetInside(termination.containerId);
+    this.#removeChildren(termination.containerId);
     return ended;
   }
 
@@ -191,10 +191,10 @@ export class ClientContainers {
     const live = [...this.#runs.values()].filter(({ phase }) => phase !== 'over');
     await Promise.all(live.map((run) => this.signal(run, SIGKILL).catch(() => undefined)));
     const ended = Promise.all(live.map((run) => run.ended));
-    await Promise.race([ended, delay(END_PATIENCE_MS, undefined, { ref: false })]);
+    await Promise.race([ended, delay(SHUTDOWN_TIMEOUT_MS, undefined, { ref: false })]);
   }
 
-  #findOuter(id: mesos.ContainerID): OuterContainer | undefined {
+  #findOuter(id: mesos.ContainerID): ParentContainer | undefined {
     const run = this.#runs.get(formatContainerId(id));
     if (run === undefined) return this.#options.findTaskContainer(id);
     return run.phase === 'running' ? run : undefined;
@@ -209,7 +209,7 @@ export class ClientContainers {
     if (this.#isLeaving) return reject('unavailable', 'The agent is ending');
     if (this.#runs.size - this.#remembered.size >= MAX_LIVE)
       return reject('unavailable', `This agent has ${MAX_LIVE} containers of clients already, as many as it may have`);
-    return findLaunchFault(call);
+    return validateLaunchCall(call);
   }
 
   async #make(run: ClientRun, call: LaunchCall): Promise<void> {
@@ -228,13 +228,13 @@ export class ClientContainers {
     if (run.phase === 'launching') run.phase = 'running';
   }
 
-  async #giveUp({ containerId, launching }: ClientRun): Promise<void> {
+  async #abortLaunch({ containerId, launching }: ClientRun): Promise<void> {
     launching.abort(new MesoError('LAUNCH_FAILED', 'the container was killed while it was being launched'));
     await this.#options.containerizer.destroy(containerId);
   }
 
   async #end(run: ClientRun, termination: ContainerTermination): Promise<void> {
-    const end = describeEnd(termination);
+    const end = toContainerExit(termination);
     run.phase = 'over';
     this.#options.sandboxes.retire(run.sandbox);
     // Start the write before a waiting client can trigger the row's removal.
@@ -243,7 +243,7 @@ export class ClientContainers {
     await written;
   }
 
-  #remember(run: ClientRun, end: ContainerEnd): void {
+  #remember(run: ClientRun, end: ContainerExit): void {
     this.#remembered.add(run);
     run.end.resolve(end);
     const [oldest] = this.#remembered;
@@ -251,7 +251,7 @@ export class ClientContainers {
   }
 
   /** Removes the children of an exited container, each after its exit has been delivered to waiting clients. */
-  #forgetInside(outerId: string): void {
+  #removeChildren(outerId: string): void {
     for (const run of [...this.#runs.values()]) {
       if (run.outerId !== outerId) continue;
       if (run.phase === 'over') this.#remove(run);

@@ -24,7 +24,7 @@ const CONTAINERS = 'containers';
 /** Path in the files API, served in addition to the host path. */
 const VIRTUAL_PATH = `/${CONTAINERS}`;
 
-export interface SandboxPlace {
+export interface ClientSandboxLocation {
   readonly path: string;
   /** The outermost enclosing sandbox, whose location the agent controls. Equals `path` if the sandbox is not nested. */
   readonly top: string;
@@ -46,7 +46,7 @@ export class ClientSandboxes {
   }
 
   /** Returns the sandbox location. `outer` is the parent's sandbox, or undefined for a standalone container. */
-  place(id: string, outer: SandboxPlace | undefined): SandboxPlace {
+  place(id: string, outer: ClientSandboxLocation | undefined): ClientSandboxLocation {
     if (!isPathComponent(id))
       throw new MesoError('BAD_INPUT', `the id ${JSON.stringify(id)} cannot be used as a directory name`);
     const path = `${outer === undefined ? this.#dir : `${outer.path}/${CONTAINERS}`}/${id}`;
@@ -58,12 +58,12 @@ export class ClientSandboxes {
    * previous sandbox of its id. A nested sandbox starts empty and is complete before the parent can access it. Throws
    * DISK.
    */
-  async create(place: SandboxPlace, owner: Owner | undefined, fill: (path: string) => Promise<void>): Promise<void> {
+  async create(place: ClientSandboxLocation, owner: Owner | undefined, fill: (path: string) => Promise<void>): Promise<void> {
     const made = `${this.#dir}/.${randomUuid()}`;
     await this.#onDisk(place, async () => {
       mkdirSync(this.#dir, { recursive: true, mode: PARENT_MODE });
       makeSandbox(made, owner);
-      await this.#show();
+      await this.#attachToFilesApi();
     });
     try {
       await fill(made);
@@ -74,7 +74,7 @@ export class ClientSandboxes {
   }
 
   /** Schedules the sandbox for garbage collection. A nested sandbox is deleted with its parent. */
-  retire(place: SandboxPlace): void {
+  retire(place: ClientSandboxLocation): void {
     if (isInside(place)) return;
     try {
       const now = new Date();
@@ -86,7 +86,7 @@ export class ClientSandboxes {
   }
 
   /** Deletes a nested sandbox. Throws file system errors. */
-  async remove(place: SandboxPlace): Promise<void> {
+  async remove(place: ClientSandboxLocation): Promise<void> {
     const components = componentsOf(place);
     const name = components.pop();
     if (name === undefined) return;
@@ -104,11 +104,11 @@ export class ClientSandboxes {
   async takeOver(isLive: (id: string) => boolean): Promise<void> {
     const ids = await readdir(this.#dir).catch(() => undefined);
     if (ids === undefined) return;
-    await this.#show();
+    await this.#attachToFilesApi();
     for (const id of ids) if (!isLive(id)) this.retire(this.place(id, undefined));
   }
 
-  async #enter(place: SandboxPlace, made: string): Promise<void> {
+  async #enter(place: ClientSandboxLocation, made: string): Promise<void> {
     await this.remove(place);
     const parent = await makeBelow(await openRoot(place.top), componentsOf(place).slice(0, -1));
     try {
@@ -119,7 +119,7 @@ export class ClientSandboxes {
   }
 
   /** Moves new files into a standalone sandbox, replacing files of the same name. */
-  async #renew({ path }: SandboxPlace, made: string, owner: Owner | undefined): Promise<void> {
+  async #renew({ path }: ClientSandboxLocation, made: string, owner: Owner | undefined): Promise<void> {
     await this.#options.collector.unschedule(path);
     makeSandbox(path, owner);
     const sandbox = await open(path, constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW);
@@ -133,7 +133,7 @@ export class ClientSandboxes {
     }
   }
 
-  async #onDisk(place: SandboxPlace, change: () => Promise<void>): Promise<void> {
+  async #onDisk(place: ClientSandboxLocation, change: () => Promise<void>): Promise<void> {
     try {
       await change();
     } catch (error) {
@@ -142,7 +142,7 @@ export class ClientSandboxes {
   }
 
   /** Exposes all sandboxes in the files API by attaching their parent directory. */
-  async #show(): Promise<void> {
+  async #attachToFilesApi(): Promise<void> {
     for (const virtualPath of [VIRTUAL_PATH, this.#dir]) {
       const rejection = await this.#options.files.attach(virtualPath, this.#dir, 1);
       if (isRejection(rejection)) throw new MesoError('DISK', `cannot read ${this.#dir}: ${rejection.message}`);
@@ -150,11 +150,11 @@ export class ClientSandboxes {
   }
 }
 
-function isInside({ path, top }: SandboxPlace): boolean {
+function isInside({ path, top }: ClientSandboxLocation): boolean {
   return path !== top;
 }
 
 /** Returns the path components from `top` to the sandbox. */
-function componentsOf({ path, top }: SandboxPlace): string[] {
+function componentsOf({ path, top }: ClientSandboxLocation): string[] {
   return isInside({ path, top }) ? path.slice(top.length + 1).split('/') : [];
 }

@@ -2,13 +2,13 @@
 import type { ContainerTermination } from '../../../runtime/containerizer.js';
 import type * as agent from '../../../wire/gen/agent.js';
 
-export type ContainerEnd = agent.Response_WaitContainer;
+export type ContainerExit = agent.Response_WaitContainer;
 
-export function describeEnd({
+export function toContainerExit({
   cause,
   limitation,
   waitStatus,
-}: Omit<ContainerTermination, 'containerId'>): ContainerEnd {
+}: Omit<ContainerTermination, 'containerId'>): ContainerExit {
   const message = limitation?.message ?? cause;
   return {
     ...(waitStatus === undefined ? {} : { exit_status: waitStatus }),

@@ -48,7 +48,7 @@ export function createClientContainers(parts: ClientContainersParts): ClientCont
     // The fetcher runs outside the parent container, so it needs its own limits.
     const confine = (pid: number) => containerizer.confine(pid, sizeOfLaunch(call, false));
     await sandboxes.create(sandbox, owner, async (sandboxDir) => {
-      if (uris.length === 0) fetcher.countNothing();
+      if (uris.length === 0) fetcher.recordEmptyFetch();
       else await fetcher.fetch({ containerId, uris, sandboxDir, user: owner, confine }, launching.signal);
     });
     return spec;

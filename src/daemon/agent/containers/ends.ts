@@ -2,23 +2,23 @@
 import type { ContainerTermination } from '../../../runtime/containerizer.js';
 import { type Deferred, deferred } from '../../../runtime/deferred.js';
 import type { ContainerView } from '../core/model/view.js';
-import { type ContainerEnd, describeEnd } from './container-end.js';
+import { type ContainerExit, toContainerExit } from './container-end.js';
 
-const LOOK_INTERVAL_MS = 500;
+const POLL_INTERVAL_MS = 500;
 const MAX_REMEMBERED = 1_000;
 
-export class Ends {
-  readonly #ends = new Map<string, Deferred<ContainerEnd>>();
+export class ContainerExitTracker {
+  readonly #ends = new Map<string, Deferred<ContainerExit>>();
   /** Recent exits, oldest first. */
-  readonly #past = new Map<string, ContainerEnd>();
+  readonly #past = new Map<string, ContainerExit>();
 
   /** Waits for the exit of a container that the core considers running. */
-  of(containerId: string): Promise<ContainerEnd> {
+  of(containerId: string): Promise<ContainerExit> {
     return this.#endOf(containerId).promise;
   }
 
   /** Waits for the exit of a task group's parent container. It has no process to report an exit, so this polls. */
-  ofGroup(container: Pick<ContainerView, 'id' | 'phase'>): Promise<ContainerEnd> {
+  waitForGroupExit(container: Pick<ContainerView, 'id' | 'phase'>): Promise<ContainerExit> {
     const isWatched = this.#ends.has(container.id);
     const end = this.#endOf(container.id);
     if (isWatched) return end.promise;
@@ -27,27 +27,27 @@ export class Ends {
       clearInterval(timer);
       this.#ends.delete(container.id);
       end.resolve({ exit_status: 0 });
-    }, LOOK_INTERVAL_MS).unref();
+    }, POLL_INTERVAL_MS).unref();
     return end.promise;
   }
 
   /**
-   * Publishes an exit to waiting clients. `heard` settles once the core has processed it, after which no new waits
+   * Publishes an exit to waiting clients. `processed` settles once the core has processed it, after which no new waits
    * arrive.
    */
-  tell(termination: ContainerTermination, heard: Promise<void>): void {
+  tell(termination: ContainerTermination, processed: Promise<void>): void {
     const { containerId } = termination;
-    const end = describeEnd(termination);
+    const end = toContainerExit(termination);
     this.#endOf(containerId).resolve(end);
     this.#past.set(containerId, end);
     const [oldest] = this.#past.keys();
     if (this.#past.size > MAX_REMEMBERED && oldest !== undefined) this.#past.delete(oldest);
     const forget = () => void this.#ends.delete(containerId);
-    heard.then(forget, forget);
+    processed.then(forget, forget);
   }
 
   /** Returns an exit recorded since the agent started, unless it has been evicted. */
-  findPast(containerId: string): ContainerEnd | undefined {
+  findPast(containerId: string): ContainerExit | undefined {
     return this.#past.get(containerId);
   }
 
@@ -55,8 +55,8 @@ export class Ends {
     this.#past.delete(containerId);
   }
 
-  #endOf(containerId: string): Deferred<ContainerEnd> {
-    const end = this.#ends.get(containerId) ?? deferred<ContainerEnd>();
+  #endOf(containerId: string): Deferred<ContainerExit> {
+    const end = this.#ends.get(containerId) ?? deferred<ContainerExit>();
     this.#ends.set(containerId, end);
     return end;
   }

@@ -2,7 +2,7 @@
 import { present } from '../../../base/assert.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
 import { validateResources } from '../../../offers/resources/validation.js';
-import { findContainerFault } from '../../../runtime/container-fault.js';
+import { validateContainerConfig } from '../../../runtime/container-fault.js';
 import { type ContainerSpec, SANDBOX_IN_ROOT } from '../../../runtime/containerizer.js';
 import { bringsOwnImage } from '../../../runtime/containerizer-names.js';
 import { effectiveClientContainer } from '../../../runtime/effective-task.js';
@@ -30,7 +30,7 @@ export function effectiveCall(
 }
 
 /** Rejects a call that is invalid or that no agent supports. */
-export function findLaunchFault(requested: LaunchCall): Rejection | undefined {
+export function validateLaunchCall(requested: LaunchCall): Rejection | undefined {
   const { command, container, limits, resources } = effectiveCall(requested, ISOLATORS).call;
   if (!hasProgram(command, container)) return reject('invalid', "Expecting 'command.value'");
   const invalid = validateResources(resources ?? []);
@@ -39,7 +39,7 @@ export function findLaunchFault(requested: LaunchCall): Rejection | undefined {
   // Client containers have no resource accounting, so they could take the GPUs of tasks.
   const unsupported = hasGpus(resources) ? 'resources.gpus' : unsupportedByAll(task);
   return unsupported === undefined
-    ? findContainerFault(container, resources ?? [])
+    ? validateContainerConfig(container, resources ?? [])
     : reject('invalid', `${unsupported} is not supported for a container of its own`);
 }
 

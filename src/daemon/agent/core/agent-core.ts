@@ -12,20 +12,20 @@ import { onCheckDue } from './checks/run-checks.js';
 import { handleExecutorCall } from './executors/calls.js';
 import { onImageInspected, onLaunched, onLaunchFailed, onStarting, onTerminated } from './executors/containers.js';
 import { onResized } from './executors/deliver.js';
-import { handleDriverCall, onDriverAway, onDriverLost, recallDriver } from './executors/drivers.js';
-import { endBuiltIn } from './executors/end.js';
-import { settleGroups } from './executors/groups.js';
+import { handleDriverCall, onDriverUnreachable, onDriverLost, requestDriverReconnect } from './executors/drivers.js';
+import { terminateBuiltInExecutor } from './executors/end.js';
+import { reconcileTaskGroups } from './executors/groups.js';
 import { onCheckEnded } from './executors/health.js';
 import { onKillDeadline, onSignalled } from './executors/kill.js';
 import { onDownloadProgress } from './executors/launch.js';
 import { onTaskResized, resizeTask } from './executors/resize-task.js';
 import { stopTask } from './executors/stop.js';
-import { onHeartbeat, onSilence, onStreamClosed } from './executors/subscription.js';
+import { onHeartbeat, onSubscribeTimeout, onStreamClosed } from './executors/subscription.js';
 import { drainAgent, maybeEndDrain } from './lifecycle/drain.js';
-import { Ending } from './lifecycle/ending.js';
-import { preempt, settleLending } from './lifecycle/lending.js';
+import { AgentShutdown } from './lifecycle/ending.js';
+import { preempt, updateRevocableResources } from './lifecycle/lending.js';
 import { recover } from './lifecycle/recovery.js';
-import { settleRoom } from './lifecycle/room.js';
+import { updateResourcePressure } from './lifecycle/room.js';
 import type { AgentView } from './model/view.js';
 import { Operations } from './operations/operations.js';
 import type { AgentCoreOptions } from './options.js';
@@ -41,7 +41,7 @@ import {
 import { runTasks } from './orders/run-tasks.js';
 import type { AgentEffect, AgentEvent } from './protocol.js';
 import { Registration } from './registration/registration.js';
-import { type AgentTimer, type Context, moveAgent } from './step/context.js';
+import { type AgentTimer, type Context, updateAgentAddress } from './step/context.js';
 import { Outbox } from './step/outbox.js';
 import type { TaskContext } from './tasks/context.js';
 import { UpdateStreams } from './updates/update-streams.js';
@@ -61,7 +61,7 @@ export function createAgentCore(options: AgentCoreOptions): AgentCore {
 class AgentSteps implements AgentCore {
   readonly #context: TaskContext;
   readonly #registration: Registration;
-  readonly #ending: Ending;
+  readonly #shutdown: AgentShutdown;
   readonly view: AgentView;
 
   constructor(options: AgentCoreOptions) {
@@ -71,7 +71,7 @@ class AgentSteps implements AgentCore {
       operations: new Operations(context),
     });
     this.#registration = new Registration(this.#context);
-    this.#ending = new Ending(this.#context, () => this.#registration.isAsking);
+    this.#shutdown = new AgentShutdown(this.#context, () => this.#registration.isRegistering);
     this.view = createView(this.#context, this.#registration);
   }
 
@@ -84,14 +84,14 @@ class AgentSteps implements AgentCore {
     context.now = now;
     for (const event of events) {
       this.#onEvent(event);
-      settleGroups(context);
+      reconcileTaskGroups(context);
     }
     for (let timer = context.timers.pop(now.monotonicMs); timer !== undefined; ) {
       this.#onTimer(timer);
-      settleGroups(context);
+      reconcileTaskGroups(context);
       timer = context.timers.pop(now.monotonicMs);
     }
-    this.#ending.maybeFinish();
+    this.#shutdown.maybeFinish();
     return context.out.take();
   }
 
@@ -103,7 +103,7 @@ class AgentSteps implements AgentCore {
         recover(context, event.checkpoint, event.fates);
         break;
       case 'link-up':
-        if (event.place !== undefined) moveAgent(context, event.place);
+        if (event.place !== undefined) updateAgentAddress(context, event.place);
         this.#registration.onLinkUp(event.welcome);
         break;
       case 'link-lost':
@@ -158,16 +158,16 @@ class AgentSteps implements AgentCore {
         context.operations.onVolumesChanged(event.uuid, event.failure);
         break;
       case 'machine-full':
-        settleRoom(context, event);
+        updateResourcePressure(context, event);
         break;
       case 'lending':
-        settleLending(context, Resources.of(event.resources));
+        updateRevocableResources(context, Resources.of(event.resources));
         break;
       case 'preempt':
         preempt(context, event);
         break;
       case 'unregister':
-        this.#ending.begin('unregister', 'the agent was told to unregister');
+        this.#shutdown.begin('unregister', 'the agent was told to unregister');
         break;
       case 'tick':
         break;
@@ -181,12 +181,12 @@ class AgentSteps implements AgentCore {
     if (frame.registered !== undefined) this.#registration.onRegistered(frame.registered);
     else if (frame.ping !== undefined) this.#registration.onPing(frame.ping);
     else if (frame.turned_away !== undefined) this.#registration.onTurnedAway(frame.turned_away);
-    else if (frame.shutdown !== undefined) this.#ending.begin('shutdown', frame.shutdown.message);
-    else if (this.#context.state.registered) this.#onOrder(frame);
+    else if (frame.shutdown !== undefined) this.#shutdown.begin('shutdown', frame.shutdown.message);
+    else if (this.#context.state.registered) this.#onMasterCommand(frame);
     else this.#context.out.log('warn', 'frame before registration ignored', {});
   }
 
-  #onOrder(frame: link.MasterFrame): void {
+  #onMasterCommand(frame: link.MasterFrame): void {
     const context = this.#context;
     if (frame.drain_agent !== undefined) drainAgent(context, frame.drain_agent);
     else if (frame.run_tasks !== undefined) {
@@ -214,7 +214,7 @@ class AgentSteps implements AgentCore {
         this.#registration.onRegisterTimer();
         break;
       case 'silence':
-        this.#registration.onSilence();
+        this.#registration.onPingTimeout();
         break;
       case 'retry-update':
         this.#context.streams.onRetry(timer);
@@ -229,25 +229,25 @@ class AgentSteps implements AgentCore {
         stopTask(this.#context, timer.task, { cause: 'MAX_COMPLETION_TIME', graceMs: 0 });
         break;
       case 'executor-silent':
-        onSilence(this.#context, timer.executor);
+        onSubscribeTimeout(this.#context, timer.executor);
         break;
       case 'executor-idle':
-        endBuiltIn(this.#context, timer.executor);
+        terminateBuiltInExecutor(this.#context, timer.executor);
         break;
       case 'executor-heartbeat':
         onHeartbeat(this.#context, timer.executor);
         break;
       case 'driver-recall':
-        recallDriver(this.#context, timer.executor, timer.waitMs);
+        requestDriverReconnect(this.#context, timer.executor, timer.waitMs);
         break;
       case 'driver-away':
-        onDriverAway(this.#context, timer.executor);
+        onDriverUnreachable(this.#context, timer.executor);
         break;
       case 'check':
         onCheckDue(this.#context, timer.task, timer.check);
         break;
       case 'end-patience':
-        this.#ending.onPatienceOver();
+        this.#shutdown.onUnregisterTimeout();
         break;
       default:
         unreachable(timer);

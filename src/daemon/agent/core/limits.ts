@@ -30,7 +30,7 @@ export const MAX_PENDING_CHECK_UPDATES = 100;
 
 export const REGISTRATION_BACKOFF_MAX_MS = 60_000;
 /** How long a disconnected agent waits after SIGUSR1 for a master to unregister with, before it kills its tasks. */
-export const UNREGISTER_PATIENCE_MS = 5_000;
+export const UNREGISTER_TIMEOUT_MS = 5_000;
 
 export const MAX_COMPLETED_FRAMEWORKS = 50;
 /** Equals the limit on completed executors, because each command task is its own executor. */
@@ -48,9 +48,9 @@ export const EXECUTOR_HEARTBEAT_MS = 30 * 60_000;
  * Minimum and maximum backoff between Reconnect messages to a v0 driver, and how long they continue after its link
  * broke.
  */
-export const DRIVER_RECALL_MIN_MS = 250;
-export const DRIVER_RECALL_MAX_MS = 4_000;
-export const DRIVER_AWAY_MS = 60_000;
+export const DRIVER_RECONNECT_MIN_MS = 250;
+export const DRIVER_RECONNECT_MAX_MS = 4_000;
+export const DRIVER_RECONNECT_TIMEOUT_MS = 60_000;
 /** Number of update uuids retained per task to detect duplicates. */
 export const MAX_RECEIVED_UUIDS = 64;
 /** Number of task ids for which the latest update of a v0 driver is tracked. */

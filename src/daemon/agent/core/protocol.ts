@@ -33,7 +33,7 @@ export interface CheckpointState {
 }
 
 /** The state of a checkpointed container, as found by the containerizer during recovery. */
-export type ContainerFate =
+export type RecoveredContainerState =
   | {
       readonly state: 'running';
       readonly pid: number;
@@ -43,7 +43,7 @@ export type ContainerFate =
   | { readonly state: 'ended'; readonly termination: ContainerTermination };
 
 /** The agent's advertised address, which a DHCP lease can change at runtime. */
-export interface AgentPlace {
+export interface AgentAddress {
   readonly ip: string;
   readonly hostname: string;
 }
@@ -52,7 +52,7 @@ export interface AgentPlace {
 export type CheckKind = 'check' | 'health';
 
 /** The result of one check run. */
-export type CheckFinding =
+export type TaskCheckResult =
   /** `said` is the last line of the command's output. */
   | { readonly kind: 'exited'; readonly exitCode: number; readonly said?: string | undefined }
   | { readonly kind: 'answered'; readonly statusCode: number }
@@ -68,7 +68,7 @@ export interface CheckEnded {
   readonly containerId: string;
   readonly taskId: string;
   readonly check: CheckKind;
-  readonly finding: CheckFinding;
+  readonly finding: TaskCheckResult;
 }
 
 /** The libprocess address of an executor's v0 driver. */
@@ -98,7 +98,7 @@ export interface DriverCall {
 }
 
 /** An event for a v0 driver, with the agent and framework info that its wire messages include. */
-export interface DriverLetter {
+export interface OutgoingDriverEvent {
   readonly to: DriverAddress;
   /** A v1 executor event, or one of the two events that exist only for drivers. */
   readonly event: executor.Event | { readonly type: 'RECONNECT' } | { readonly type: 'REREGISTERED' };
@@ -111,10 +111,10 @@ export type AgentEvent =
   | {
       readonly kind: 'recovered';
       readonly checkpoint: CheckpointState;
-      readonly fates: ReadonlyMap<string, ContainerFate>;
+      readonly fates: ReadonlyMap<string, RecoveredContainerState>;
     }
   /** `place` is undefined if the agent's address is unchanged. */
-  | { readonly kind: 'link-up'; readonly welcome: link.Welcome; readonly place?: AgentPlace | undefined }
+  | { readonly kind: 'link-up'; readonly welcome: link.Welcome; readonly place?: AgentAddress | undefined }
   | { readonly kind: 'link-lost' }
   /** Sequence and term were checked by the link. */
   | { readonly kind: 'frame'; readonly frame: link.MasterFrame }
@@ -278,7 +278,7 @@ export type AgentEffect =
     }
   /** Closes the stream after all earlier events. */
   | { readonly type: 'afterPersist'; readonly kind: 'end-executor-stream'; readonly stream: number }
-  | { readonly type: 'afterPersist' | 'now'; readonly kind: 'tell-driver'; readonly letter: DriverLetter }
+  | { readonly type: 'afterPersist' | 'now'; readonly kind: 'tell-driver'; readonly letter: OutgoingDriverEvent }
   /** Releases the driver link of an exited executor. */
   | { readonly type: 'afterPersist'; readonly kind: 'forget-driver'; readonly containerId: string }
   /** Sends a shutdown to a driver that belongs to no executor. */
@@ -294,7 +294,7 @@ export type AgentEffect =
     }
   /** The master has assigned the agent id, so directories named after it may be created. */
   | { readonly type: 'afterPersist'; readonly kind: 'admitted'; readonly agentId: string }
-  | { readonly type: 'afterPersist'; readonly kind: 'end'; readonly end: CoreEnd }
+  | { readonly type: 'afterPersist'; readonly kind: 'end'; readonly end: AgentCoreExit }
   /** Starts creating the container. Its command waits for `release-launch`. */
   | { readonly type: 'now'; readonly kind: 'launch'; readonly launch: LaunchRequest }
   /** Aborts a launch that has not been released, which results in `container-launch-failed`. */
@@ -333,7 +333,7 @@ export interface TaskVolumeRequest {
   readonly tasks: readonly { readonly info: mesos.TaskInfo; readonly isNew: boolean }[];
 }
 
-export interface OuterPlace {
+export interface ParentContainerInfo {
   readonly executorId: string;
   readonly containerId: string;
   /** The networks that the executor requests for all its tasks. */
@@ -345,17 +345,17 @@ export interface OuterPlace {
 }
 
 /** Identifies a task and its container for launches, checks and exec processes. */
-export interface TaskPlace {
+export interface TaskLocation {
   readonly containerId: string;
   readonly agentId: string;
   readonly framework: mesos.FrameworkInfo;
   readonly task: mesos.TaskInfo;
   /** The built-in executor's container that this one is nested in. Undefined for a top-level container. */
-  readonly within?: OuterPlace | undefined;
+  readonly within?: ParentContainerInfo | undefined;
 }
 
 /** A request to launch a container for `task`. */
-export interface LaunchRequest extends TaskPlace {
+export interface LaunchRequest extends TaskLocation {
   /** The custom executor to run. If undefined, the task's command runs. */
   readonly executor?: mesos.ExecutorInfo | undefined;
   /** The size of the parent container, including this one. */
@@ -363,12 +363,12 @@ export interface LaunchRequest extends TaskPlace {
 }
 
 /** One run of a check of a task, in its container. */
-export interface CheckRequest extends TaskPlace {
+export interface CheckRequest extends TaskLocation {
   readonly kind: CheckKind;
   readonly timeoutMs: number;
 }
 
-export type CoreEnd =
+export type AgentCoreExit =
   | { readonly kind: 'unregistered' }
   | { readonly kind: 'shut-down'; readonly message: string }
   /** Another process uses this agent id. This process exits without touching its tasks or state. */

@@ -7,8 +7,8 @@ import type { MessageType } from '../../../wire/schema.js';
 import { validateUuid } from '../../../wire/validation/call-shape.js';
 import type { DriverCall } from '../core/protocol.js';
 
-type Said = Pick<DriverCall, 'call' | 'isReturn'>;
-type Reader = (body: Uint8Array) => Said | Rejection;
+type DecodedCall = Pick<DriverCall, 'call' | 'isReturn'>;
+type Reader = (body: Uint8Array) => DecodedCall | Rejection;
 
 const READERS: ReadonlyMap<string, Reader> = new Map([
   row(internal.RegisterExecutorMessage, (ids) => ({ ...ids, type: 'SUBSCRIBE', subscribe: {} })),
@@ -33,7 +33,7 @@ const READERS: ReadonlyMap<string, Reader> = new Map([
 ]);
 
 /** Decodes a driver message. `name` is its fully qualified protobuf name. */
-export function readCall(name: string, body: Uint8Array): Said | Rejection {
+export function readCall(name: string, body: Uint8Array): DecodedCall | Rejection {
   return READERS.get(name)?.(body) ?? reject('unimplemented', 'An agent takes no such message');
 }
 

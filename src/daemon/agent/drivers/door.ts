@@ -5,30 +5,30 @@
 import type { Socket } from 'node:net';
 import { systemClock } from '../../../base/system/clock.js';
 import type { Logger } from '../../../base/system/logger.js';
-import type { Diversion } from '../../../http/diversion.js';
-import { isOwnIp, plainIp } from '../../../net/ip.js';
+import type { ProtocolSniffer } from '../../../http/diversion.js';
+import { isOwnIp, unmapIpv4 } from '../../../net/ip.js';
 import { refusePlain } from '../../../net/listen.js';
 import { isEncrypted } from '../../../net/peer.js';
-import { hasMachineNetwork } from '../../../runtime/own-networks.js';
-import { Reminder } from '../../link/reminder.js';
+import { usesHostNetwork } from '../../../runtime/own-networks.js';
+import { LogRateLimiter } from '../../link/reminder.js';
 import type { AgentView, ExecutorView } from '../core/model/view.js';
 
-export interface DriverDoorOptions {
+export interface DriverListenerOptions {
   /** The libprocess transport that receives admitted connections. */
-  readonly office: Diversion;
+  readonly office: ProtocolSniffer;
   readonly logger: Logger;
   readonly takesPlainFromAll: boolean;
   /** Returns undefined while the agent recovers. */
   findView(): AgentView | undefined;
 }
 
-export class DriverDoor implements Diversion {
-  readonly #options: DriverDoorOptions;
+export class DriverListener implements ProtocolSniffer {
+  readonly #options: DriverListenerOptions;
   /** Connections held during recovery, bounded by the server's connection limit. */
   readonly #waiting = new Set<Socket>();
-  readonly #refusals = new Reminder(systemClock);
+  readonly #refusals = new LogRateLimiter(systemClock);
 
-  constructor(options: DriverDoorOptions) {
+  constructor(options: DriverListenerOptions) {
     this.#options = options;
   }
 
@@ -39,7 +39,7 @@ export class DriverDoor implements Diversion {
   take(socket: Socket): void {
     const { findView, logger, office, takesPlainFromAll } = this.#options;
     const view = findView();
-    const remoteIp = plainIp(socket.remoteAddress);
+    const remoteIp = unmapIpv4(socket.remoteAddress);
     if (view === undefined) {
       this.#waiting.add(socket);
       socket.on('error', () => socket.destroy()).once('close', () => this.#waiting.delete(socket));
@@ -73,7 +73,7 @@ function isOfExecutor({ frameworks }: AgentView, ip: string): boolean {
  * runs, and never if it shares another container's network.
  */
 function mayHaveAddress({ container: { networks, phase }, info, program }: ExecutorView, ip: string): boolean {
-  if (program === undefined || phase === 'over' || hasMachineNetwork(info?.container)) return false;
+  if (program === undefined || phase === 'over' || usesHostNetwork(info?.container)) return false;
   const addresses = networks?.flatMap(({ ip_addresses = [] }) => ip_addresses);
   return addresses === undefined || addresses.some(({ ip_address }) => ip_address === ip);
 }

@@ -5,10 +5,10 @@
 import { isRejection } from '../../../base/rejection.js';
 import { systemClock } from '../../../base/system/clock.js';
 import type { Logger } from '../../../base/system/logger.js';
-import { Complaints } from '../../libprocess/complaints.js';
-import type { Link } from '../../libprocess/link.js';
-import type { Incoming } from '../../libprocess/post-office.js';
-import type { AgentEvent, DriverAddress, DriverLetter, DriverSender } from '../core/protocol.js';
+import { DriverRejectionLog } from '../../libprocess/complaints.js';
+import type { LibprocessLink } from '../../libprocess/link.js';
+import type { IncomingDriverMessage } from '../../libprocess/post-office.js';
+import type { AgentEvent, DriverAddress, OutgoingDriverEvent, DriverSender } from '../core/protocol.js';
 import { readCall } from './calls.js';
 import { messageOf, SHUTDOWN } from './events.js';
 import type { AgentDrivers } from './open-drivers.js';
@@ -23,19 +23,19 @@ export interface DriverSessionsOptions extends Pick<AgentDrivers, 'names' | 'off
 export class DriverSessions {
   readonly #options: DriverSessionsOptions;
   /** Driver links by container id. */
-  readonly #links = new Map<string, Link>();
-  readonly #complaints: Complaints;
+  readonly #links = new Map<string, LibprocessLink>();
+  readonly #warnings: DriverRejectionLog;
 
   constructor(options: DriverSessionsOptions) {
     this.#options = options;
-    this.#complaints = new Complaints(options.logger, systemClock);
+    this.#warnings = new DriverRejectionLog(options.logger, systemClock);
     options.office.open(
       (name) => options.names.read(name) !== undefined,
       (message) => this.#receive(message),
     );
   }
 
-  tell(letter: DriverLetter): void {
+  tell(letter: OutgoingDriverEvent): void {
     const { body, name } = messageOf(letter);
     (this.#links.get(letter.to.containerId) ?? this.#link(letter.to)).send(name, body);
   }
@@ -53,16 +53,16 @@ export class DriverSessions {
     link.close();
   }
 
-  #receive({ body, from: pid, isEncrypted, name, to }: Incoming): void {
+  #receive({ body, from: pid, isEncrypted, name, to }: IncomingDriverMessage): void {
     const { names, post } = this.#options;
-    const said = readCall(name, body);
-    if (isRejection(said)) {
-      const fields = { from: pid, message: name, reason: said.message };
-      this.#complaints.tell(fields, 'message of a driver ignored');
-    } else post({ kind: 'driver-call', from: { pid, isEncrypted, containerId: names.read(to)?.containerId }, ...said });
+    const decoded = readCall(name, body);
+    if (isRejection(decoded)) {
+      const fields = { from: pid, message: name, reason: decoded.message };
+      this.#warnings.tell(fields, 'message of a driver ignored');
+    } else post({ kind: 'driver-call', from: { pid, isEncrypted, containerId: names.read(to)?.containerId }, ...decoded });
   }
 
-  #link({ containerId, executorId, frameworkId, isEncrypted, pid }: DriverAddress): Link {
+  #link({ containerId, executorId, frameworkId, isEncrypted, pid }: DriverAddress): LibprocessLink {
     const { logger, office, post } = this.#options;
     const onGap = () => post({ kind: 'driver-lost', containerId });
     const onExited = (reason: string) => {

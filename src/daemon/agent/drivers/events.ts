@@ -1,30 +1,30 @@
 /** Translates executor events into v0 driver messages. */
 import { present } from '../../../base/assert.js';
 import * as internal from '../../../wire/gen/internal.js';
-import { type Outgoing, outgoing } from '../../libprocess/outgoing.js';
-import type { DriverLetter } from '../core/protocol.js';
+import { type OutgoingDriverMessage, encodeDriverMessage } from '../../libprocess/outgoing.js';
+import type { OutgoingDriverEvent } from '../core/protocol.js';
 
-export const SHUTDOWN = outgoing(internal.ShutdownExecutorMessage, {});
+export const SHUTDOWN = encodeDriverMessage(internal.ShutdownExecutorMessage, {});
 
 /** Encodes an event. Drivers never receive HEARTBEAT, ERROR or LAUNCH_GROUP. */
-export function messageOf({ agent, event, framework, to }: DriverLetter): Outgoing {
+export function messageOf({ agent, event, framework, to }: OutgoingDriverEvent): OutgoingDriverMessage {
   const slave_id = present(agent.id, 'an agent with executors has its id');
   const framework_id = { value: to.frameworkId };
-  if (event.type === 'RECONNECT') return outgoing(internal.ReconnectExecutorMessage, { slave_id });
+  if (event.type === 'RECONNECT') return encodeDriverMessage(internal.ReconnectExecutorMessage, { slave_id });
   if (event.type === 'REREGISTERED')
-    return outgoing(internal.ExecutorReregisteredMessage, { slave_id, slave_info: agent });
+    return encodeDriverMessage(internal.ExecutorReregisteredMessage, { slave_id, slave_info: agent });
   if (event.type === 'SHUTDOWN') return SHUTDOWN;
   const { acknowledged, kill, launch, message, subscribed } = event;
   if (subscribed !== undefined) {
     const infos = { executor_info: subscribed.executor_info, framework_info: framework, slave_info: agent };
-    return outgoing(internal.ExecutorRegisteredMessage, { ...infos, framework_id, slave_id });
+    return encodeDriverMessage(internal.ExecutorRegisteredMessage, { ...infos, framework_id, slave_id });
   }
   // No driver uses the UPID of the scheduler.
-  if (launch !== undefined) return outgoing(internal.RunTaskMessage, { ...launch, framework, framework_id, pid: '' });
-  if (kill !== undefined) return outgoing(internal.KillTaskMessage, { ...kill, framework_id });
+  if (launch !== undefined) return encodeDriverMessage(internal.RunTaskMessage, { ...launch, framework, framework_id, pid: '' });
+  if (kill !== undefined) return encodeDriverMessage(internal.KillTaskMessage, { ...kill, framework_id });
   if (acknowledged !== undefined)
-    return outgoing(internal.StatusUpdateAcknowledgementMessage, { ...acknowledged, framework_id, slave_id });
+    return encodeDriverMessage(internal.StatusUpdateAcknowledgementMessage, { ...acknowledged, framework_id, slave_id });
   const { data } = present(message, 'a driver is told what it has a message for');
   const executor_id = { value: to.executorId };
-  return outgoing(internal.FrameworkToExecutorMessage, { slave_id, framework_id, executor_id, data });
+  return encodeDriverMessage(internal.FrameworkToExecutorMessage, { slave_id, framework_id, executor_id, data });
 }

@@ -2,16 +2,16 @@
 import type { Logger } from '../../../base/system/logger.js';
 import { createHostGuard } from '../../../http/host-guard.js';
 import type { AgentConfig } from '../../config/agent-config.js';
-import { PostOffice } from '../../libprocess/post-office.js';
+import { LibprocessTransport } from '../../libprocess/post-office.js';
 import { ownNames } from '../../lifecycle/own-address.js';
 import type { AgentAccess } from '../access/open-access.js';
 import type { AgentView } from '../core/model/view.js';
-import { DriverDoor } from './door.js';
+import { DriverListener } from './door.js';
 import { ProcessNames } from './process-names.js';
 
 export interface AgentDrivers {
-  readonly office: PostOffice;
-  readonly door: DriverDoor;
+  readonly office: LibprocessTransport;
+  readonly door: DriverListener;
   readonly names: ProcessNames;
   /**
    * Closes driver connections. Call it before closing the server, which would wait for them. Executors keep running.
@@ -30,7 +30,7 @@ export interface AgentDriversOptions {
 /** Returns undefined if v0 drivers are disabled. */
 export function openDrivers({ access, config, findView, logger }: AgentDriversOptions): AgentDrivers | undefined {
   if (config.v0Drivers === false) return undefined;
-  const office = new PostOffice({
+  const office = new LibprocessTransport({
     logger,
     hostGuard: createHostGuard(ownNames(config)),
     takesAnyAddress: false,
@@ -38,7 +38,7 @@ export function openDrivers({ access, config, findView, logger }: AgentDriversOp
   });
   const { driverKey, refusesPlain = false } = access;
   const takesPlainFromAll = driverKey === undefined && !refusesPlain;
-  const door = new DriverDoor({ office, logger, findView, takesPlainFromAll });
+  const door = new DriverListener({ office, logger, findView, takesPlainFromAll });
   const close = () => {
     door.close();
     office.close();

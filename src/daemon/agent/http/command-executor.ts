@@ -3,7 +3,7 @@
  * look for tasks under executors. See docs/protocol.md#how-tasks-end.
  */
 import type * as mesos from '../../../wire/gen/mesos.js';
-import { hideInCommand, hideInContainer } from '../../../wire/hide-secrets.js';
+import { redactCommandSecrets, redactContainerSecrets } from '../../../wire/hide-secrets.js';
 import type { TaskView } from '../core/model/view.js';
 
 const LONGEST_SHOWN_CHARS = 15;
@@ -18,8 +18,8 @@ export function commandExecutor({ executorId, frameworkId, info, taskId }: TaskV
     resources: info.resources,
     type: 'CUSTOM',
   };
-  if (info.command !== undefined) executor.command = hideInCommand(info.command);
-  if (info.container !== undefined) executor.container = hideInContainer(info.container);
+  if (info.command !== undefined) executor.command = redactCommandSecrets(info.command);
+  if (info.container !== undefined) executor.container = redactContainerSecrets(info.container);
   if (info.labels !== undefined) executor.labels = info.labels;
   if (info.discovery !== undefined) executor.discovery = info.discovery;
   return executor;

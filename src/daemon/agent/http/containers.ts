@@ -8,15 +8,15 @@ import { outermost } from '../containers/container-id.js';
 import { containerIdOf } from '../core/model/container-run.js';
 import { isBuiltIn } from '../core/model/executor-run.js';
 import type { AgentView, ExecutorView, TaskView } from '../core/model/view.js';
-import type { AgentSite } from './site.js';
+import type { AgentHandlerContext } from './site.js';
 import { describeExecutor, runningExecutors } from './snapshot.js';
 
-const LOOKED_AT_ONCE = 16;
+const MAX_CONCURRENT_QUERIES = 16;
 
 export type DescribedContainer = agent.Response_GetContainers_Container & { readonly source?: string | undefined };
 
 /** Selects the containers to list in addition to those of executors. */
-export interface MoreContainers {
+export interface ContainerSelection {
   /** Whether to include nested containers. */
   readonly nested: boolean;
   /** Whether to include containers that belong to no executor. */
@@ -26,7 +26,7 @@ export interface MoreContainers {
 }
 
 /** A running container, described without querying the containerizer. */
-interface Subject {
+interface ListedContainer {
   /** The id used by the containerizer. */
   readonly containerId: string;
   readonly description: DescribedContainer;
@@ -34,25 +34,25 @@ interface Subject {
 
 /** Describes the selected containers. Those that exit meanwhile have no current status. */
 export async function describeContainers(
-  site: AgentSite,
+  context: AgentHandlerContext,
   view: AgentView,
-  more: MoreContainers,
+  more: ContainerSelection,
 ): Promise<readonly DescribedContainer[]> {
-  const subjects = findSubjects(site, view, more).filter(({ description }) => more.sees(description.container_id));
+  const subjects = findSubjects(context, view, more).filter(({ description }) => more.sees(description.container_id));
   const described: DescribedContainer[] = [];
-  for (let from = 0; from < subjects.length; from += LOOKED_AT_ONCE) {
-    const looked = subjects.slice(from, from + LOOKED_AT_ONCE);
-    described.push(...(await Promise.all(looked.map((subject) => describeContainer(site, subject)))));
+  for (let from = 0; from < subjects.length; from += MAX_CONCURRENT_QUERIES) {
+    const batch = subjects.slice(from, from + MAX_CONCURRENT_QUERIES);
+    described.push(...(await Promise.all(batch.map((subject) => describeContainer(context, subject)))));
   }
   return described;
 }
 
-function findSubjects({ containers, sessions }: AgentSite, view: AgentView, more: MoreContainers): readonly Subject[] {
+function findSubjects({ containers, sessions }: AgentHandlerContext, view: AgentView, more: ContainerSelection): readonly ListedContainer[] {
   const running = runningExecutors(view);
   const executors = running.map(describeOwn);
   if (!more.nested && !more.standalone) return executors;
   const owners = new Map(executors.map(({ containerId, description }) => [containerId, description]));
-  const others = [...sessions.running(), ...containers.running()].flatMap(({ containerId, id }): readonly Subject[] => {
+  const others = [...sessions.running(), ...containers.running()].flatMap(({ containerId, id }): readonly ListedContainer[] => {
     const owner = owners.get(outermost(id).value);
     const isShown = (id.parent === undefined || more.nested) && (owner !== undefined || more.standalone);
     return isShown ? [{ containerId, description: { ...owner, container_id: id, container_status: undefined } }] : [];
@@ -60,7 +60,7 @@ function findSubjects({ containers, sessions }: AgentSite, view: AgentView, more
   return [...executors, ...(more.nested ? running.flatMap(describeMembers) : []), ...others];
 }
 
-function describeOwn(executor: ExecutorView): Subject {
+function describeOwn(executor: ExecutorView): ListedContainer {
   const [info] = describeExecutor(executor);
   return {
     containerId: executor.container.id,
@@ -76,7 +76,7 @@ function describeOwn(executor: ExecutorView): Subject {
 }
 
 /** The containers of tasks in groups. */
-function describeMembers(executor: ExecutorView): readonly Subject[] {
+function describeMembers(executor: ExecutorView): readonly ListedContainer[] {
   const { description } = describeOwn(executor);
   return [...executor.tasks.values()]
     .filter(({ container }) => container.parentId !== undefined && container.phase === 'running')
@@ -94,8 +94,8 @@ function latestStatus(task: TaskView | undefined): mesos.ContainerStatus | undef
   return task?.statuses.at(-1)?.container_status;
 }
 
-async function describeContainer(site: AgentSite, { containerId, description }: Subject): Promise<DescribedContainer> {
-  const [status, statistics] = await Promise.all([site.status(containerId), site.usage(containerId)]);
+async function describeContainer(context: AgentHandlerContext, { containerId, description }: ListedContainer): Promise<DescribedContainer> {
+  const [status, statistics] = await Promise.all([context.status(containerId), context.usage(containerId)]);
   const { container_id, container_status: latest } = description;
   // Replace the containerizer's internal id with the one that clients know.
   const named = status && { ...status, container_id };

@@ -7,30 +7,30 @@ import * as executor from '../../../wire/gen/executor.js';
 import { negotiateFormat } from '../../../wire/media-type.js';
 import { validateExecutorCall } from '../../../wire/validation/executor-call.js';
 import type { CallApi } from '../../http/handle-call.js';
-import { refuseImpostor } from '../access/executor-claims.js';
-import { EXECUTOR_CALL_NEEDS } from './call-needs.js';
+import { verifyExecutorClaims } from '../access/executor-claims.js';
+import { EXECUTOR_CALL_PERMISSIONS } from './call-needs.js';
 import { NOT_RECOVERED } from './operator-api.js';
-import type { AgentSite } from './site.js';
+import type { AgentHandlerContext } from './site.js';
 
 const UNKNOWN_CALL = reject('unimplemented', 'This agent does not know the type of the call');
 
-export function createExecutorApi(site: AgentSite): CallApi<executor.Call> {
+export function createExecutorApi(context: AgentHandlerContext): CallApi<executor.Call> {
   return {
     realm: 'executor',
-    needs: EXECUTOR_CALL_NEEDS,
+    needs: EXECUTOR_CALL_PERMISSIONS,
     call: executor.Call,
     admits(exchange) {
-      const isReady = site.findExecutors() !== undefined;
+      const isReady = context.findExecutors() !== undefined;
       if (!isReady) exchange.reject(NOT_RECOVERED);
       return isReady;
     },
     check: (call) => validateExecutorCall(call) ?? (call.type === 'UNKNOWN' ? UNKNOWN_CALL : call),
     // The other calls are answered without a body, whatever the client accepts.
-    answerFormat: (exchange, { type }) => (type === 'SUBSCRIBE' ? negotiateFormat(exchange.header('accept')) : 'json'),
+    responseFormat: (exchange, { type }) => (type === 'SUBSCRIBE' ? negotiateFormat(exchange.header('accept')) : 'json'),
     answer(received) {
-      const impostor = refuseImpostor(received.exchange.caller, received.call, site.findView());
+      const impostor = verifyExecutorClaims(received.exchange.caller, received.call, context.findView());
       if (impostor !== undefined) return impostor;
-      site.findExecutors()?.receive(received);
+      context.findExecutors()?.receive(received);
       return undefined;
     },
   };

@@ -1,9 +1,9 @@
 /** The agent's Prometheus metrics: those of Mesos, plus host resource exhaustion. See src/daemon/metrics/DESIGN.md. */
 import type { Exposition } from '../../metrics/exposition.js';
-import { addNamed, addResources, type NamedFamily } from '../../metrics/named-families.js';
+import { addMesosFamilies, addResourceFamilies, type MesosMetricFamily } from '../../metrics/named-families.js';
 import type { MetricSources } from './agent-metrics.js';
 
-const FAMILIES: readonly NamedFamily[] = [
+const FAMILIES: readonly MesosMetricFamily[] = [
   {
     name: 'mesoctl_agent_registered',
     help: 'Whether the agent is registered with the leader.',
@@ -98,8 +98,8 @@ export function exposeAgent(
   metrics: ReadonlyMap<string, number>,
   { images, view }: MetricSources,
 ): void {
-  addNamed(into, metrics, FAMILIES);
-  addResources(into, metrics, { name: 'mesoctl_agent', prefix: 'slave' });
+  addMesosFamilies(into, metrics, FAMILIES);
+  addResourceFamilies(into, metrics, { name: 'mesoctl_agent', prefix: 'slave' });
   into.addHistograms('mesoctl_agent_image_pull_seconds', 'Pulls of images, by who did it.', images.pullTimes());
   if (view === undefined) return;
   into.add(

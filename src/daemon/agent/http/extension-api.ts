@@ -6,51 +6,51 @@ import type { StoredImage } from '../../../runtime/provision/images.js';
 import * as api from '../../../wire/gen/mesoctl-agent.js';
 import { validateAgentExtensionCall } from '../../../wire/validation/agent-extension-call.js';
 import type { CallApi } from '../../http/handle-call.js';
-import { refuseDeed } from '../access/container-rules.js';
+import { authorizeContainerAction } from '../access/container-rules.js';
 import type { ImageProgress } from '../images/container-images.js';
 import { pruneImages } from '../images/prune-images.js';
 import type { UsagePoint } from '../usage/usage-curve.js';
-import { EXTENSION_CALL_NEEDS } from './call-needs.js';
+import { EXTENSION_CALL_PERMISSIONS } from './call-needs.js';
 import { NOT_RECOVERED } from './operator-api.js';
-import type { AgentSite } from './site.js';
+import type { AgentHandlerContext } from './site.js';
 
-export function createAgentExtensionApi(site: AgentSite): CallApi<api.Call, api.Response> {
+export function createAgentExtensionApi(context: AgentHandlerContext): CallApi<api.Call, api.Response> {
   return {
     realm: 'extension',
-    needs: EXTENSION_CALL_NEEDS,
+    needs: EXTENSION_CALL_PERMISSIONS,
     call: api.Call,
     response: api.Response,
     admits(exchange) {
-      const hasRecovered = site.findView() !== undefined;
+      const hasRecovered = context.findView() !== undefined;
       if (!hasRecovered) exchange.reject(NOT_RECOVERED);
       return hasRecovered;
     },
     check: (call) => validateAgentExtensionCall(call) ?? call,
-    answer: ({ call, exchange }) => answer(site, call, exchange),
+    answer: ({ call, exchange }) => answer(context, call, exchange),
   };
 }
 
 async function answer(
-  site: AgentSite,
+  context: AgentHandlerContext,
   { container_usage, prune_images, pull_image, read_output, type }: api.Call,
   exchange: Exchange,
 ): Promise<api.Response | Rejection> {
-  const { findUsage, images, networks } = site;
+  const { findUsage, images, networks } = context;
   if (type === 'LIST_IMAGES')
     return { type, images: (await images.list()).map(describeImage), pulls: images.pulls().map(describePull) };
   if (type === 'LIST_NETWORKS') return { type, networks: [...((await networks?.describe()) ?? [])] };
   if (type === 'CONTAINER_USAGE') {
     const id = container_usage?.container_id ?? { value: '' };
-    const view = site.findView();
+    const view = context.findView();
     return (
-      (view && refuseDeed(exchange, view, 'view', id)) ?? {
+      (view && authorizeContainerAction(exchange, view, 'view', id)) ?? {
         type,
         usage: findUsage(id.value).map(describePoint),
-        problem: container_usage?.diagnose === true ? await site.diagnose?.(id.value) : undefined,
+        problem: container_usage?.diagnose === true ? await context.diagnose?.(id.value) : undefined,
       }
     );
   }
-  if (type === 'READ_OUTPUT' && read_output !== undefined) return readOutput(site, read_output, exchange);
+  if (type === 'READ_OUTPUT' && read_output !== undefined) return readOutput(context, read_output, exchange);
   if (type === 'PRUNE_IMAGES') {
     const gone = await pruneImages(images, prune_images?.excluded_names ?? []);
     return isRejection(gone) ? gone : { type, images: gone.map(describeImage) };
@@ -69,12 +69,12 @@ async function answer(
 
 /** The call can block the task, so the permission to read its sandbox is not enough. */
 async function readOutput(
-  site: AgentSite,
+  context: AgentHandlerContext,
   { detach, length, offset, path }: api.Call_ReadOutput,
   exchange: Exchange,
 ): Promise<api.Response | Rejection> {
-  const allows = site.judgeFiles(exchange, ['access_sandboxes', 'attach_containers_output']);
-  const read = await site.files.readOutput(path, { offset: Number(offset), length, detach }, allows);
+  const allows = context.judgeFiles(exchange, ['access_sandboxes', 'attach_containers_output']);
+  const read = await context.files.readOutput(path, { offset: Number(offset), length, detach }, allows);
   if (isRejection(read)) return read;
   const output = { offset: read.offset, data: read.data, size: read.sizeBytes, has_loss: read.hasLoss };
   return { type: 'READ_OUTPUT', output };

@@ -4,7 +4,7 @@
  */
 import type { DownloadProgress } from '../../../wire/download-progress.js';
 import { downloadsOf } from '../shell/downloads.js';
-import type { AgentSite } from './site.js';
+import type { AgentHandlerContext } from './site.js';
 
 export interface DescribedFetch extends DownloadProgress {
   readonly framework_id: string;
@@ -12,9 +12,9 @@ export interface DescribedFetch extends DownloadProgress {
   readonly container_id: string;
 }
 
-export function describeFetches(site: AgentSite): readonly DescribedFetch[] {
-  const sources = { images: site.images, fetcher: { progressOf: site.fetchProgress } };
-  const frameworks = [...(site.findView()?.frameworks.values() ?? [])];
+export function describeFetches(context: AgentHandlerContext): readonly DescribedFetch[] {
+  const sources = { images: context.images, fetcher: { progressOf: context.fetchProgress } };
+  const frameworks = [...(context.findView()?.frameworks.values() ?? [])];
   return frameworks.flatMap(({ tasks }) =>
     [...tasks.values()].flatMap(({ container: { id: container_id }, frameworkId: framework_id, taskId: task_id }) =>
       downloadsOf(sources, container_id).map((progress) => ({ framework_id, task_id, container_id, ...progress })),

@@ -3,38 +3,38 @@ import { reject } from '../../../base/rejection.js';
 import type { Exchange } from '../../../http/exchange.js';
 import * as mesos from '../../../wire/gen/mesos.js';
 import { embedMessage, type JsonObject, stringifyLegacy } from '../../http/legacy-json.js';
-import { sightOf } from '../access/container-rules.js';
+import { containerVisibilityFilter } from '../access/container-rules.js';
 import { visibleView } from '../access/visible-view.js';
 import type { AgentView } from '../core/model/view.js';
 import { type DescribedContainer, describeContainers } from './containers.js';
 import { describeState } from './legacy-state.js';
 import { NOT_RECOVERED } from './operator-api.js';
-import type { AgentHandler, AgentSite } from './site.js';
+import type { AgentHandler, AgentHandlerContext } from './site.js';
 
 /** Returns a handler that responds with the result of `describe`, or with 503 during recovery. */
 function recoveredOnly(
-  describe: (site: AgentSite, view: AgentView, exchange: Exchange) => unknown | Promise<unknown>,
+  describe: (context: AgentHandlerContext, view: AgentView, exchange: Exchange) => unknown | Promise<unknown>,
 ): AgentHandler {
-  return async (site, exchange) => {
-    const view = site.findView();
+  return async (context, exchange) => {
+    const view = context.findView();
     if (view === undefined) exchange.reject(NOT_RECOVERED);
-    else exchange.sendJson(stringifyLegacy(await describe(site, view, exchange)));
+    else exchange.sendJson(stringifyLegacy(await describe(context, view, exchange)));
   };
 }
 
-export const handleState = recoveredOnly((site, view, exchange) =>
-  describeState(site, view, { view: visibleView(view, exchange), flags: exchange.approves('view_flags') }),
+export const handleState = recoveredOnly((context, view, exchange) =>
+  describeState(context, view, { view: visibleView(view, exchange), flags: exchange.approves('view_flags') }),
 );
 
 /**
  * Lists containers, filtered by container, framework, or framework and executor. An executor id alone is ambiguous
  * across frameworks.
  */
-export const handleContainers: AgentHandler = (site, exchange) => {
+export const handleContainers: AgentHandler = (context, exchange) => {
   const { query } = exchange;
   const isExecutorAlone = query.has('executor_id') && !query.has('framework_id');
   const isMixed = query.has('container_id') && (query.has('executor_id') || query.has('framework_id'));
-  return isExecutorAlone || isMixed ? exchange.reject(UNCLEAR_SELECTION) : sendContainers(site, exchange);
+  return isExecutorAlone || isMixed ? exchange.reject(UNCLEAR_SELECTION) : sendContainers(context, exchange);
 };
 
 const UNCLEAR_SELECTION = reject(
@@ -42,12 +42,12 @@ const UNCLEAR_SELECTION = reject(
   'Supported query parameters are container_id only, framework_id only, or executor_id and framework_id only',
 );
 
-const sendContainers = recoveredOnly(async (site, view, exchange) => {
+const sendContainers = recoveredOnly(async (context, view, exchange) => {
   const { query } = exchange;
   const matches = (name: string, id: string | undefined) => !query.has(name) || query.get(name) === id;
   const shows = (name: string) => query.get(name) === 'true';
-  const more = { nested: shows('show_nested'), standalone: shows('show_standalone'), sees: sightOf(exchange, view) };
-  const containers = await describeContainers(site, view, more);
+  const more = { nested: shows('show_nested'), standalone: shows('show_standalone'), sees: containerVisibilityFilter(exchange, view) };
+  const containers = await describeContainers(context, view, more);
   return containers
     .filter(
       ({ container_id, framework_id, executor_id }) =>
@@ -63,9 +63,9 @@ const sendContainers = recoveredOnly(async (site, view, exchange) => {
     }));
 });
 
-export const handleStatistics = recoveredOnly(async (site, view, exchange) => {
-  const more = { nested: false, standalone: false, sees: sightOf(exchange, view) };
-  const containers = await describeContainers(site, view, more);
+export const handleStatistics = recoveredOnly(async (context, view, exchange) => {
+  const more = { nested: false, standalone: false, sees: containerVisibilityFilter(exchange, view) };
+  const containers = await describeContainers(context, view, more);
   return containers
     .filter(({ resource_statistics }) => resource_statistics !== undefined)
     .map((container) => ({ ...describeOwner(container), ...describeStatistics(container) }));

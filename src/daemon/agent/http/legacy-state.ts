@@ -17,25 +17,25 @@ import { versionInfo } from '../../http/version.js';
 import type { AgentView, ExecutorView, FrameworkView, TaskView } from '../core/model/view.js';
 import { agentCapabilities, describeTask } from '../core/registration/describe-agent.js';
 import { commandExecutor } from './command-executor.js';
-import type { AgentSite } from './site.js';
+import type { AgentHandlerContext } from './site.js';
 import { isCommandTask, isQueued } from './snapshot.js';
 
 /** The state that the caller may view, and whether it may view the flags. */
-interface Seen {
+interface VisibleState {
   readonly view: AgentView;
   readonly flags: boolean;
 }
 
 /** Builds the response. Resource totals are not filtered by permissions. */
-export function describeState(site: AgentSite, view: AgentView, seen: Seen): JsonObject {
+export function describeState(context: AgentHandlerContext, view: AgentView, visible: VisibleState): JsonObject {
   const { agentInfo, masterInfo } = view;
-  const { completedFrameworks, frameworks } = seen.view;
-  const { externalLogFile, flags } = seen.flags ? site.config : { flags: {} };
+  const { completedFrameworks, frameworks } = visible.view;
+  const { externalLogFile, flags } = visible.flags ? context.config : { flags: {} };
   return {
-    ...versionInfo(site.productVersion),
-    start_time: site.startedAtUnixMs / 1000,
+    ...versionInfo(context.productVersion),
+    start_time: context.startedAtUnixMs / 1000,
     id: agentInfo.id?.value ?? '',
-    pid: `slave(1)@${site.endpoint}`,
+    pid: `slave(1)@${context.endpoint}`,
     hostname: agentInfo.hostname,
     capabilities: agentCapabilities().map(({ type }) => type),
     ...(agentInfo.domain === undefined ? {} : { domain: embedMessage(mesos.DomainInfo, agentInfo.domain) }),
@@ -46,8 +46,8 @@ export function describeState(site: AgentSite, view: AgentView, seen: Seen): Jso
     ...(masterInfo === undefined ? {} : { master_hostname: masterInfo.hostname ?? '' }),
     ...(externalLogFile === undefined ? {} : { external_log_file: externalLogFile }),
     flags,
-    frameworks: Array.from(frameworks.values(), (framework) => describeFramework(site, framework)),
-    completed_frameworks: Array.from(completedFrameworks.values(), (framework) => describeFramework(site, framework)),
+    frameworks: Array.from(frameworks.values(), (framework) => describeFramework(context, framework)),
+    completed_frameworks: Array.from(completedFrameworks.values(), (framework) => describeFramework(context, framework)),
   };
 }
 
@@ -84,12 +84,12 @@ function describeTotals(total: Resources, used: Resources): JsonObject {
   };
 }
 
-function describeFramework(site: AgentSite, framework: FrameworkView): JsonObject {
+function describeFramework(context: AgentHandlerContext, framework: FrameworkView): JsonObject {
   const { info } = framework;
   const isMultiRole = (info.capabilities ?? []).some(({ type }) => type === 'MULTI_ROLE');
   const { completedExecutors, completedTasks, executors, tasks } = framework;
-  const ofTask = (task: TaskView) => describeTaskExecutor(site, framework, task);
-  const ofProgram = (executor: ExecutorView) => describeProgram(site, framework, executor);
+  const ofTask = (task: TaskView) => describeTaskExecutor(context, framework, task);
+  const ofProgram = (executor: ExecutorView) => describeProgram(context, framework, executor);
   return {
     id: info.id?.value ?? '',
     name: info.name,
@@ -111,7 +111,7 @@ function describeFramework(site: AgentSite, framework: FrameworkView): JsonObjec
 }
 
 /** Returns nothing for the executor of a command task. `resources` includes those of the tasks that have not ended. */
-function describeProgram(site: AgentSite, framework: FrameworkView, executor: ExecutorView): readonly JsonObject[] {
+function describeProgram(context: AgentHandlerContext, framework: FrameworkView, executor: ExecutorView): readonly JsonObject[] {
   const { container, executorId, frameworkId, info } = executor;
   if (info === undefined) return [];
   const describe = (task: TaskView) => describeLegacyTask(describeTask(framework, task), roleOf(framework.info));
@@ -126,7 +126,7 @@ function describeProgram(site: AgentSite, framework: FrameworkView, executor: Ex
       id: executorId,
       source: info.source ?? '',
       container: container.id,
-      directory: site.sandboxPath(executor),
+      directory: context.sandboxPath(executor),
       tasks: live.filter((task) => !isQueued(framework, task)).map(describe),
       queued_tasks: live.filter((task) => isQueued(framework, task)).map(describe),
       completed_tasks: tasks.filter(({ state }) => isTerminal(state)).map(describe),
@@ -154,7 +154,7 @@ function tasksOf(
 }
 
 /** Describes a command task's executor. Unlike the master's format, the agent's has `id` and the sandbox directory. */
-function describeTaskExecutor(site: AgentSite, framework: FrameworkView, task: TaskView): JsonObject {
+function describeTaskExecutor(context: AgentHandlerContext, framework: FrameworkView, task: TaskView): JsonObject {
   const executor = commandExecutor(task);
   const described = describeLegacyTask(describeTask(framework, task), roleOf(framework.info));
   return {
@@ -162,7 +162,7 @@ function describeTaskExecutor(site: AgentSite, framework: FrameworkView, task: T
     id: task.executorId,
     source: executor.source,
     container: task.container.id,
-    directory: site.sandboxPath(task),
+    directory: context.sandboxPath(task),
     tasks: isTerminal(task.state) ? [] : [described],
     queued_tasks: [],
     completed_tasks: isTerminal(task.state) ? [described] : [],

@@ -13,10 +13,10 @@ import type { AgentAccess } from '../access/open-access.js';
 import type { AgentDrivers } from '../drivers/open-drivers.js';
 import { AGENT_PROCESS_NAME, SECRET_PROCESS_NAME } from '../drivers/process-names.js';
 import { addAgentRoutes } from './routes.js';
-import type { AgentSite } from './site.js';
+import type { AgentHandlerContext } from './site.js';
 
 export interface ListenOptions {
-  readonly site: AgentSite;
+  readonly site: AgentHandlerContext;
   readonly logger: Logger;
   /** Closes the server and the audit log at shutdown. */
   readonly lifecycle: Lifecycle;

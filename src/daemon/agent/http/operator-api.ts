@@ -15,18 +15,18 @@ import {
 } from '../../../wire/media-type.js';
 import { validateAgentCall } from '../../../wire/validation/agent-call.js';
 import { describeDaemon } from '../../http/about-daemon.js';
-import { answerAboutFiles, wantsPhysicalFiles } from '../../http/files.js';
-import { type Answer, type CallApi, callRoute, type ReceivedCall } from '../../http/handle-call.js';
-import { answerAboutVerbosity } from '../../http/verbosity.js';
-import { sightOf } from '../access/container-rules.js';
+import { handleFileCall, wantsPhysicalFiles } from '../../http/files.js';
+import { type CallApiResult, type CallApi, callRoute, type ReceivedCall } from '../../http/handle-call.js';
+import { handleLoggingLevelCall } from '../../http/verbosity.js';
+import { containerVisibilityFilter } from '../access/container-rules.js';
 import { visibleView } from '../access/visible-view.js';
 import type { AgentView } from '../core/model/view.js';
 import { pruneImages } from '../images/prune-images.js';
-import { OPERATOR_CALL_NEEDS } from './call-needs.js';
+import { OPERATOR_CALL_PERMISSIONS } from './call-needs.js';
 import { attachInput } from './containers/attach-input.js';
 import { CONTAINER_CALLS } from './containers/container-calls.js';
 import { describeContainers } from './containers.js';
-import type { AgentSite } from './site.js';
+import type { AgentHandlerContext } from './site.js';
 import { getAgent, getExecutors, getFrameworks, getOperations, getState, getTasks } from './snapshot.js';
 
 /** Calls with a streaming response. */
@@ -38,35 +38,35 @@ const STREAMING_CALLS: ReadonlySet<agent.Call_Type> = new Set<agent.Call_Type>([
 export const NOT_RECOVERED = reject('unavailable', 'Agent has not finished recovery');
 
 /** Creates the route. Streaming request bodies bypass call decoding and go to `attachInput`. */
-export function createAgentRoute(site: AgentSite): Route {
-  const route = callRoute(createAgentApi(site));
+export function createAgentRoute(context: AgentHandlerContext): Route {
+  const route = callRoute(createAgentApi(context));
   return {
     ...route,
     handle(exchange) {
       const media = mediaOf(exchange);
       const isInput = exchange.method === 'POST' && !isRejection(media) && media.isStream;
       if (!isInput) return route.handle(exchange);
-      if (site.findView() !== undefined) return attachInput(site, exchange, media.format);
+      if (context.findView() !== undefined) return attachInput(context, exchange, media.format);
       exchange.reject(NOT_RECOVERED);
     },
   };
 }
 
-function createAgentApi(site: AgentSite): CallApi<agent.Call, agent.Response> {
+function createAgentApi(context: AgentHandlerContext): CallApi<agent.Call, agent.Response> {
   return {
     realm: 'readwrite',
-    needs: OPERATOR_CALL_NEEDS,
+    needs: OPERATOR_CALL_PERMISSIONS,
     call: agent.Call,
     response: agent.Response,
     admits(exchange) {
-      const hasRecovered = site.findView() !== undefined;
+      const hasRecovered = context.findView() !== undefined;
       if (!hasRecovered) exchange.reject(NOT_RECOVERED);
       return hasRecovered;
     },
     bodyFormat,
     check: (call) => validateAgentCall(call) ?? call,
-    answerFormat,
-    answer: (received) => answer(site, received),
+    responseFormat: answerFormat,
+    answer: (received) => answer(context, received),
   };
 }
 
@@ -93,7 +93,7 @@ function unsupported(type: agent.Call['type']): Rejection {
   return reject('unimplemented', `This agent does not support the call ${type ?? 'UNKNOWN'} yet`);
 }
 
-async function answer(site: AgentSite, received: ReceivedCall<agent.Call>): Promise<Answer<agent.Response>> {
+async function answer(site: AgentHandlerContext, received: ReceivedCall<agent.Call>): Promise<CallApiResult<agent.Response>> {
   const { call, exchange } = received;
   const view = site.findView();
   if (view === undefined) return NOT_RECOVERED;
@@ -104,10 +104,10 @@ async function answer(site: AgentSite, received: ReceivedCall<agent.Call>): Prom
       return reject('unsupported-media-type', `Expecting 'Content-Type' of ${APPLICATION_RECORDIO} for ${call.type}`);
     case 'GET_LOGGING_LEVEL':
     case 'SET_LOGGING_LEVEL':
-      return answerAboutVerbosity(site.verbosity, received);
+      return handleLoggingLevelCall(site.verbosity, received);
     case 'GET_CONTAINERS': {
       const { show_nested: nested = false, show_standalone: standalone = false } = call.get_containers ?? {};
-      const described = await describeContainers(site, view, { nested, standalone, sees: sightOf(exchange, view) });
+      const described = await describeContainers(site, view, { nested, standalone, sees: containerVisibilityFilter(exchange, view) });
       const containers = described.map(({ source: _source, ...container }) => container);
       return { type: 'GET_CONTAINERS', get_containers: { containers } };
     }
@@ -116,7 +116,7 @@ async function answer(site: AgentSite, received: ReceivedCall<agent.Call>): Prom
     default:
       return (
         describeDaemon(site, call.type) ??
-        answerAboutFiles(site.files, call, {
+        handleFileCall(site.files, call, {
           allows: site.judgeFiles(exchange),
           physical: wantsPhysicalFiles(exchange),
         }) ??
@@ -147,9 +147,9 @@ function read(view: AgentView, type: agent.Call['type']): agent.Response | Rejec
 }
 
 async function prune(
-  { images }: AgentSite,
+  { images }: AgentHandlerContext,
   { call, exchange }: ReceivedCall<agent.Call>,
-): Promise<Answer<agent.Response>> {
+): Promise<CallApiResult<agent.Response>> {
   const excluded = call.prune_images?.excluded_images ?? [];
   const gone = await pruneImages(
     images,

@@ -3,7 +3,7 @@ import type { Clock } from '../../../base/clock.js';
 import type { Exchange } from '../../../http/exchange.js';
 import type { Containerizer } from '../../../runtime/containerizer.js';
 import type { Fetcher } from '../../../runtime/fetcher/fetcher.js';
-import type { FileJudge, SandboxFiles } from '../../../runtime/sandbox/files.js';
+import type { FileAuthorizer, SandboxFiles } from '../../../runtime/sandbox/files.js';
 import type { Action } from '../../../security/rules/actions.js';
 import type * as executor from '../../../wire/gen/executor.js';
 import type { AgentConfig } from '../../config/agent-config.js';
@@ -12,15 +12,15 @@ import type { Verbosity } from '../../http/verbosity.js';
 import type { Exposition } from '../../metrics/exposition.js';
 import type { Metric } from '../../metrics/snapshot.js';
 import type { ClientContainers } from '../containers/client-containers.js';
-import type { Ends } from '../containers/ends.js';
+import type { ContainerExitTracker } from '../containers/ends.js';
 import type { AgentView, ExecutorView } from '../core/model/view.js';
 import type { ContainerImages } from '../images/container-images.js';
 import type { AgentNetworks } from '../networks/agent-networks.js';
 import type { Sessions } from '../sessions/sessions.js';
 import type { UsagePoint } from '../usage/usage-curve.js';
-import type { Waits } from './containers/waits.js';
+import type { ContainerWaiters } from './containers/waits.js';
 
-export interface AgentSite {
+export interface AgentHandlerContext {
   readonly config: AgentConfig;
   readonly clock: Clock;
   readonly productVersion: string;
@@ -33,7 +33,7 @@ export interface AgentSite {
   findExecutors(): { receive(received: ReceivedCall<executor.Call>): void } | undefined;
   readonly files: SandboxFiles;
   /** Returns a predicate for the files that the caller may read, or undefined if it may read all. */
-  judgeFiles(exchange: Exchange, actions?: readonly Action[]): FileJudge | undefined;
+  judgeFiles(exchange: Exchange, actions?: readonly Action[]): FileAuthorizer | undefined;
   readonly verbosity: Verbosity;
   /** Statistics and status of a container. Both resolve to undefined if it is not running. */
   usage: Containerizer['usage'];
@@ -51,8 +51,8 @@ export interface AgentSite {
   /** Containers launched through the agent API. */
   readonly containers: ClientContainers;
   /** Exit statuses of task and executor containers. */
-  readonly ends: Ends;
-  readonly waits: Waits;
+  readonly ends: ContainerExitTracker;
+  readonly waits: ContainerWaiters;
   /** Returns the host path of an executor's or task's sandbox. */
   sandboxPath(run: Pick<ExecutorView, 'frameworkId' | 'executorId' | 'container'>): string;
   /** Returns the metrics of `/metrics/snapshot`. */
@@ -61,4 +61,4 @@ export interface AgentSite {
   expose(into: Exposition): Promise<void>;
 }
 
-export type AgentHandler = (site: AgentSite, exchange: Exchange) => void | Promise<void>;
+export type AgentHandler = (context: AgentHandlerContext, exchange: Exchange) => void | Promise<void>;

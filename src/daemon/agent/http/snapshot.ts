@@ -1,7 +1,7 @@
 /** Builds the parts of GET_STATE from the core's view. See docs/protocol.md#agent-calls. */
 import type * as agent from '../../../wire/gen/agent.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import { hideInExecutor } from '../../../wire/hide-secrets.js';
+import { redactExecutorSecrets } from '../../../wire/hide-secrets.js';
 import { canonicalInt64 } from '../../../wire/int64.js';
 import { isTerminal } from '../../../wire/task-state.js';
 import { describeOperation } from '../core/model/operation.js';
@@ -78,7 +78,7 @@ export function getExecutors(view: AgentView): agent.Response_GetExecutors {
 
 /** Returns the executor's info as a list of one, or an empty list for a command executor without its task. */
 export function describeExecutor({ info, tasks }: ExecutorView): readonly mesos.ExecutorInfo[] {
-  return info === undefined ? Array.from(tasks.values(), commandExecutor) : [hideInExecutor(info)];
+  return info === undefined ? Array.from(tasks.values(), commandExecutor) : [redactExecutorSecrets(info)];
 }
 
 function completedExecutors({ completedExecutors: executors, completedTasks }: FrameworkView): mesos.ExecutorInfo[] {

@@ -3,14 +3,14 @@ import { resolve as absolute, join } from 'node:path';
 import { MesoError } from '../../../base/error.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { readTextFile } from '../../../base/system/read-text.js';
-import { EngineClient } from '../../../runtime/docker/engine/engine-client.js';
+import { DockerEngineClient } from '../../../runtime/docker/engine/engine-client.js';
 import type { Images } from '../../../runtime/provision/images.js';
 import { openImages } from '../../../runtime/provision/open-images.js';
-import { reasonOf } from '../../../runtime/reason-of.js';
+import { describeSystemError } from '../../../runtime/reason-of.js';
 import type { AgentConfig } from '../../config/agent-config.js';
-import { isDocument } from '../../config/image-kinds.js';
+import { isInlineJson } from '../../config/image-kinds.js';
 import { ContainerImages } from './container-images.js';
-import { EngineImages } from './engine-images.js';
+import { DockerEngineImages } from './engine-images.js';
 
 /** `standIn` replaces the image store in tests. */
 export function createAgentImages(config: AgentConfig, logger: Logger, standIn?: Images): ContainerImages {
@@ -30,8 +30,8 @@ export function createAgentImages(config: AgentConfig, logger: Logger, standIn?:
       keptNames: imageCollection.keptNames,
       logger,
     });
-  const engineImages = new EngineImages({
-    engine: new EngineClient(config.dockerSocket),
+  const engineImages = new DockerEngineImages({
+    engine: new DockerEngineClient(config.dockerSocket),
     runsHelpers: config.dockerCredentialHelpers,
     readAgentConfig: async () => (dockerConfig === undefined ? undefined : readDockerConfig(dockerConfig)),
   });
@@ -44,11 +44,11 @@ export function createAgentImages(config: AgentConfig, logger: Logger, standIn?:
 
 /** Returns the content of `--docker-config`, which is inline JSON or a path. */
 export async function readDockerConfig(given: string): Promise<string> {
-  if (isDocument(given)) return given;
+  if (isInlineJson(given)) return given;
   try {
     return await readTextFile(absolute(given));
   } catch (error) {
-    throw new MesoError('IMAGE_FAILED', `the agent's --docker-config ${given} cannot be read: ${reasonOf(error)}`, {
+    throw new MesoError('IMAGE_FAILED', `the agent's --docker-config ${given} cannot be read: ${describeSystemError(error)}`, {
       cause: error,
     });
   }

@@ -8,7 +8,7 @@ import { isRejection } from '../../../base/rejection.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { randomUuid } from '../../../base/system/random.js';
 import { decodeText } from '../../../base/text/decode-text.js';
-import { timerDelay } from '../../../base/timer-delay.js';
+import { clampTimerDelay } from '../../../base/timer-delay.js';
 import type { ContainerRoot } from '../../../runtime/containerizer.js';
 import { bringsOwnImage, requireContainerizer } from '../../../runtime/containerizer-names.js';
 import type {
@@ -23,8 +23,8 @@ import type * as mesos from '../../../wire/gen/mesos.js';
 import { imageOfContainer, isSystemContainer } from '../../../wire/system-container.js';
 import type { Histogram } from '../../metrics/histogram.js';
 import { TimingWindow } from '../../metrics/timing-window.js';
-import type { ContainerFate } from '../core/protocol.js';
-import type { EngineImages } from './engine-images.js';
+import type { RecoveredContainerState } from '../core/protocol.js';
+import type { DockerEngineImages } from './engine-images.js';
 import { readFetchedConfigs } from './fetched-logins.js';
 
 export interface ImageProgress extends PullProgress {
@@ -33,7 +33,7 @@ export interface ImageProgress extends PullProgress {
 
 export interface ContainerImagesOptions {
   readonly images: Images;
-  readonly engineImages: Pick<EngineImages, 'declarationsOf' | 'provide'>;
+  readonly engineImages: Pick<DockerEngineImages, 'declarationsOf' | 'provide'>;
   /** The enabled containerizers. A launch that needs another one fails before pulling. */
   readonly containerizers: readonly string[];
   readonly logger: Logger;
@@ -68,14 +68,14 @@ export class ContainerImages {
     this.#images = images;
     this.#engineImages = engineImages;
     this.#logger = logger;
-    this.#timer = setInterval(() => this.makeRoom(), timerDelay(watchIntervalMs));
+    this.#timer = setInterval(() => this.makeRoom(), clampTimerDelay(watchIntervalMs));
     this.#timer.unref();
   }
 
   /**
    * Recovers the images of an earlier process's containers. On failure, images are unusable but the agent continues.
    */
-  async recover(fates: ReadonlyMap<string, ContainerFate>): Promise<void> {
+  async recover(fates: ReadonlyMap<string, RecoveredContainerState>): Promise<void> {
     const running = [...fates].filter(([, { state }]) => state === 'running').map(([containerId]) => containerId);
     await this.#images.recover(new Set(running)).catch((error: unknown) => {
       this.#logger.error({ reason: messageOf(error) }, 'the images of this agent cannot be used');

@@ -2,25 +2,25 @@
  * Pulls images for Docker Engine containers. As in Mesos, credentials among the task's files take precedence over the
  * agent's.
  */
-import type { Engine } from '../../../runtime/docker/engine/engine.js';
-import { type EngineImageWish, provideEngineImage } from '../../../runtime/docker/engine-images.js';
+import type { DockerEngine } from '../../../runtime/docker/engine/engine.js';
+import { type DockerImageRequest, ensureDockerImage } from '../../../runtime/docker/engine-images.js';
 import { readDeclarations } from '../../../runtime/provision/image-config.js';
 import type { ImageDeclarations } from '../../../runtime/provision/images.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { readFetchedConfigs } from './fetched-logins.js';
 
-export interface EngineImagesOptions {
-  readonly engine: Pick<Engine, 'findImage' | 'pull'>;
+export interface DockerEngineImagesOptions {
+  readonly engine: Pick<DockerEngine, 'findImage' | 'pull'>;
   /** Returns the agent's Docker configuration with registry credentials, if any. */
   readAgentConfig(): Promise<string | undefined>;
   /** Whether the credential helpers that this configuration names are run. */
   readonly runsHelpers?: boolean | undefined;
 }
 
-export class EngineImages {
-  readonly #options: EngineImagesOptions;
+export class DockerEngineImages {
+  readonly #options: DockerEngineImagesOptions;
 
-  constructor(options: EngineImagesOptions) {
+  constructor(options: DockerEngineImagesOptions) {
     this.#options = options;
   }
 
@@ -30,11 +30,11 @@ export class EngineImages {
 
   /**
    * Makes the container's image available. `sandboxDir` has the task's fetched files, if any. Throws the errors of
-   * `provideEngineImage`.
+   * `ensureDockerImage`.
    */
   async provide(
     container: mesos.ContainerInfo,
-    { onProgress, sandboxDir }: Pick<EngineImageWish, 'onProgress'> & { readonly sandboxDir?: string | undefined },
+    { onProgress, sandboxDir }: Pick<DockerImageRequest, 'onProgress'> & { readonly sandboxDir?: string | undefined },
     signal: AbortSignal,
   ): Promise<void> {
     const { engine, readAgentConfig, runsHelpers } = this.#options;
@@ -44,6 +44,6 @@ export class EngineImages {
       runsHelpers,
     };
     const { force_pull_image: isForced = false, image = '' } = container.docker ?? {};
-    await provideEngineImage(engine, { image, isForced, credentialSources, onProgress }, signal);
+    await ensureDockerImage(engine, { image, isForced, credentialSources, onProgress }, signal);
   }
 }

@@ -2,10 +2,10 @@
 import { setImmediate } from 'node:timers/promises';
 import type { Clock } from '../../../base/clock.js';
 import type { ContainerReading, Gauges, MachineReading } from './gauges.js';
-import type { Fare } from './shortage.js';
-import type { Tenant } from './tenants.js';
+import type { ExecutorUsageSample } from './shortage.js';
+import type { ExecutorAllocation } from './tenants.js';
 
-export interface ComparisonOptions {
+export interface UsageSamplerOptions {
   readonly clock: Clock;
   readonly gauges: Pick<Gauges, 'readMachine' | 'readContainer'>;
 }
@@ -19,20 +19,20 @@ export interface MachineUse {
 }
 
 /** Number of executors sampled before yielding to the event loop. */
-const AT_ONCE = 16;
+const BATCH_SIZE = 16;
 
-interface Look<T> {
+interface TimedReading<T> {
   readonly atMs: number;
   readonly reading: T;
 }
 
-export class Comparison {
-  #machine: Look<MachineReading> | undefined;
-  #containers = new Map<string, Look<ContainerReading>>();
+export class UsageSampler {
+  #machine: TimedReading<MachineReading> | undefined;
+  #containers = new Map<string, TimedReading<ContainerReading>>();
 
-  constructor(private readonly options: ComparisonOptions) {}
+  constructor(private readonly options: UsageSamplerOptions) {}
 
-  async lookAtMachine(): Promise<MachineUse> {
+  async sampleMachine(): Promise<MachineUse> {
     const before = this.#machine;
     const now = await this.options.gauges.readMachine();
     this.#machine = { atMs: this.#nowMs(), reading: now };
@@ -49,19 +49,19 @@ export class Comparison {
    * Returns the usage of executors that were also in the previous sample. Containers that are not sampled lose their
    * baseline.
    */
-  async lookAt(tenants: readonly Tenant[]): Promise<readonly Fare[]> {
+  async sampleExecutors(tenants: readonly ExecutorAllocation[]): Promise<readonly ExecutorUsageSample[]> {
     const before = this.#containers;
     this.#containers = new Map();
-    const fares: Fare[] = [];
+    const samples: ExecutorUsageSample[] = [];
     for (const [i, tenant] of tenants.entries()) {
-      if (i % AT_ONCE === AT_ONCE - 1) await setImmediate();
-      const fare = this.#fareOf(tenant, before);
-      if (fare !== undefined) fares.push(fare);
+      if (i % BATCH_SIZE === BATCH_SIZE - 1) await setImmediate();
+      const sample = this.#usageOf(tenant, before);
+      if (sample !== undefined) samples.push(sample);
     }
-    return fares;
+    return samples;
   }
 
-  #fareOf(tenant: Tenant, before: ReadonlyMap<string, Look<ContainerReading>>): Fare | undefined {
+  #usageOf(tenant: ExecutorAllocation, before: ReadonlyMap<string, TimedReading<ContainerReading>>): ExecutorUsageSample | undefined {
     const parts: { readonly cpus: number; readonly waited: number; readonly memMb: number | undefined }[] = [];
     for (const { id, pid } of tenant.containers) {
       const reading = this.options.gauges.readContainer(pid, id, tenant.isLent);

@@ -7,9 +7,9 @@ import { findCgroupHierarchy } from '../../../runtime/cgroups/hierarchy.js';
 import type { AgentConfig } from '../../config/agent-config.js';
 import type { AgentView } from '../core/model/view.js';
 import type { AgentEvent } from '../core/protocol.js';
-import type { ComparisonOptions } from './comparison.js';
-import { type Controller, loadController, pressureController } from './controllers.js';
-import { type Estimator, fixedEstimator, pressureEstimator } from './estimators.js';
+import type { UsageSamplerOptions } from './comparison.js';
+import { type QosController, loadController, pressureController } from './controllers.js';
+import { type ResourceEstimator, fixedEstimator, pressureEstimator } from './estimators.js';
 import { Gauges } from './gauges.js';
 import { Oversubscription } from './oversubscription.js';
 
@@ -24,7 +24,7 @@ type Config = Pick<
   | 'qosLoad15Threshold'
 >;
 
-export interface Surroundings {
+export interface OversubscriptionDeps {
   readonly view: AgentView;
   readonly logger: Logger;
   post(event: AgentEvent): void;
@@ -41,10 +41,10 @@ export async function openGauges({ qosController, resourceEstimator }: Config, p
   return new Gauges({ proc, cgroupMount: (await findCgroupHierarchy())?.mount });
 }
 
-export function createOversubscription(config: Config, gauges: Gauges, surroundings: Surroundings): Oversubscription {
+export function createOversubscription(config: Config, gauges: Gauges, deps: OversubscriptionDeps): Oversubscription {
   const options = { clock: systemClock, gauges };
   return new Oversubscription({
-    ...surroundings,
+    ...deps,
     estimator: estimatorOf(config, options),
     controller: controllerOf(config, options),
     estimateIntervalMs: config.oversubscribedResourcesIntervalMs ?? 0,
@@ -54,13 +54,13 @@ export function createOversubscription(config: Config, gauges: Gauges, surroundi
 
 function estimatorOf(
   { oversubscribedResources, resourceEstimator }: Config,
-  options: ComparisonOptions,
-): Estimator | undefined {
+  options: UsageSamplerOptions,
+): ResourceEstimator | undefined {
   if (resourceEstimator === 'fixed') return fixedEstimator(oversubscribedResources ?? '');
   return resourceEstimator === 'pressure' ? pressureEstimator(options, oversubscribedResources) : undefined;
 }
 
-function controllerOf(config: Config, options: ComparisonOptions): Controller | undefined {
+function controllerOf(config: Config, options: UsageSamplerOptions): QosController | undefined {
   const { qosController, qosLoad15Threshold: load15Min, qosLoad5Threshold: load5Min } = config;
   if (qosController === 'load') return loadController(options, { load5Min, load15Min });
   return qosController === 'pressure' ? pressureController(options) : undefined;

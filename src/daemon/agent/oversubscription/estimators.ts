@@ -6,38 +6,38 @@ import { isRejection } from '../../../base/rejection.js';
 import { Resources } from '../../../offers/resources/resources.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { AgentView } from '../core/model/view.js';
-import { Comparison, type ComparisonOptions } from './comparison.js';
-import { findMemoryShortage } from './shortage.js';
-import { amountsOf, sumOf, tenantsOf } from './tenants.js';
-import { NOTHING, Unused, unusedOf } from './unused.js';
+import { UsageSampler, type UsageSamplerOptions } from './comparison.js';
+import { findMemoryPressure } from './shortage.js';
+import { amountsOf, sumOf, executorAllocationsOf } from './tenants.js';
+import { ZERO_AMOUNTS, IdleResourceWindow, unusedOf } from './unused.js';
 
 /** Resolves to the current total of revocable resources, including those already in use. */
-export type Estimator = (view: AgentView) => Promise<Resources>;
+export type ResourceEstimator = (view: AgentView) => Promise<Resources>;
 
 /** Returns a constant estimator. `text` is the validated value of --oversubscribed-resources. */
-export function fixedEstimator(text: string): Estimator {
+export function fixedEstimator(text: string): ResourceEstimator {
   const lent = revocable(text);
   return () => Promise.resolve(lent);
 }
 
-/** Estimates from measured idle CPU and memory. `most` is an optional upper limit, as resource text. */
-export function pressureEstimator(options: ComparisonOptions, most: string | undefined): Estimator {
-  const comparison = new Comparison(options);
-  const unused = new Unused();
-  const bound = most === undefined ? undefined : revocable(most);
+/** Estimates from measured idle CPU and memory. `maxResources` is an optional upper limit, as resource text. */
+export function pressureEstimator(options: UsageSamplerOptions, maxResources: string | undefined): ResourceEstimator {
+  const sampler = new UsageSampler(options);
+  const unused = new IdleResourceWindow();
+  const bound = maxResources === undefined ? undefined : revocable(maxResources);
   const bounded = (name: string, amount: number) => Math.min(amount, bound?.scalar(name) ?? Number.POSITIVE_INFINITY);
   return async (view) => {
-    const { cpus, memWaited, now } = await comparison.lookAtMachine();
-    const tenants = tenantsOf(view);
-    const borrowers = await comparison.lookAt(tenants.filter(({ isLent }) => isLent));
+    const { cpus, memWaited, now } = await sampler.sampleMachine();
+    const allocations = executorAllocationsOf(view);
+    const borrowers = await sampler.sampleExecutors(allocations.filter(({ isLent }) => isLent));
     if (cpus !== undefined) {
       const use = {
         capacity: amountsOf(view.total.nonRevocable()),
-        promised: sumOf(tenants.map(({ firm }) => firm)),
+        promised: sumOf(allocations.map(({ firm }) => firm)),
         inUse: { cpus, memMb: now.memMb - now.freeMemMb },
         inUseOnLoan: sumOf(borrowers.map(({ used }) => used)),
       };
-      unused.add(findMemoryShortage({ ...now, waited: memWaited }) === undefined ? unusedOf(use) : NOTHING);
+      unused.add(findMemoryPressure({ ...now, waited: memWaited }) === undefined ? unusedOf(use) : ZERO_AMOUNTS);
     }
     const { cpus: freeCpus, memMb } = unused.always;
     return Resources.of([scalar('cpus', bounded('cpus', freeCpus)), scalar('mem', bounded('mem', memMb))]);

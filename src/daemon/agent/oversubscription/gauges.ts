@@ -39,7 +39,7 @@ export interface UseReading {
   readonly memBytes: number | undefined;
 }
 
-export interface GaugePlaces {
+export interface GaugePaths {
   readonly proc: string;
   /** The cgroup v2 mount point, if any. */
   readonly cgroupMount: string | undefined;
@@ -49,7 +49,7 @@ export class Gauges {
   /** The agent's cgroup, which containers without their own also run in. */
   readonly #own: string | undefined;
 
-  constructor(private readonly places: GaugePlaces) {
+  constructor(private readonly places: GaugePaths) {
     const own = join(places.proc, 'self/cgroup');
     this.#own = existsSync(own) ? parseCgroup(readFileSync(own, 'utf8')) : undefined;
   }

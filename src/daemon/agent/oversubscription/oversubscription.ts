@@ -8,18 +8,18 @@ import type { Logger } from '../../../base/system/logger.js';
 import { Resources } from '../../../offers/resources/resources.js';
 import type { AgentView } from '../core/model/view.js';
 import type { AgentEvent } from '../core/protocol.js';
-import type { Controller } from './controllers.js';
-import type { Estimator } from './estimators.js';
-import { LOOKS } from './unused.js';
+import type { QosController } from './controllers.js';
+import type { ResourceEstimator } from './estimators.js';
+import { IDLE_WINDOW_SAMPLES } from './unused.js';
 
 /** Minimum interval between QoS checks. It is short because memory can run out in seconds. */
-const LEAST_CONTROL_INTERVAL_MS = 2_000;
+const MIN_CONTROL_INTERVAL_MS = 2_000;
 
 export interface OversubscriptionOptions {
   /** Undefined disables revocable resources. */
-  readonly estimator?: Estimator | undefined;
+  readonly estimator?: ResourceEstimator | undefined;
   /** Undefined disables preemption. */
-  readonly controller?: Controller | undefined;
+  readonly controller?: QosController | undefined;
   readonly estimateIntervalMs: number;
   readonly controlIntervalMs: number;
   readonly view: AgentView;
@@ -38,9 +38,9 @@ export class Oversubscription {
   /** Starts sampling. Call it after recovery. */
   start(): void {
     const { controlIntervalMs, controller, estimateIntervalMs, estimator, view } = this.options;
-    if (estimator !== undefined) this.#repeat(estimateIntervalMs, async () => this.#lend(await estimator(view)));
+    if (estimator !== undefined) this.#repeat(estimateIntervalMs, async () => this.#publishEstimate(await estimator(view)));
     if (controller !== undefined)
-      this.#repeat(Math.max(LEAST_CONTROL_INTERVAL_MS, controlIntervalMs), () => this.#correct(controller));
+      this.#repeat(Math.max(MIN_CONTROL_INTERVAL_MS, controlIntervalMs), () => this.#correct(controller));
   }
 
   close(): void {
@@ -48,8 +48,8 @@ export class Oversubscription {
     for (const timer of this.#timers) clearTimeout(timer);
   }
 
-  /** Runs `look` immediately, and again `intervalMs` after each run completes. */
-  #repeat(intervalMs: number, look: () => Promise<void>): void {
+  /** Runs `sample` immediately, and again `intervalMs` after each run completes. */
+  #repeat(intervalMs: number, sample: () => Promise<void>): void {
     const { logger } = this.options;
     const again = () => {
       if (this.#isClosed) return;
@@ -61,15 +61,15 @@ export class Oversubscription {
       this.#timers.add(timer);
     };
     const run = () => {
-      const looked = look().catch((error: unknown) =>
+      const sampled = sample().catch((error: unknown) =>
         logger.warn({ reason: messageOf(error) }, 'what can be lent cannot be measured'),
       );
-      void looked.then(again);
+      void sampled.then(again);
     };
     run();
   }
 
-  #lend(estimate: Resources): void {
+  #publishEstimate(estimate: Resources): void {
     const isOff = this.#estimatesToSkip > 0;
     if (isOff) this.#estimatesToSkip -= 1;
     this.#post({ kind: 'lending', resources: (isOff ? Resources.empty : estimate).toWire() });
@@ -79,10 +79,10 @@ export class Oversubscription {
    * Applies a QoS correction and starts a cooldown, because resources offered again at once would soon be preempted
    * again.
    */
-  async #correct(controller: Controller): Promise<void> {
+  async #correct(controller: QosController): Promise<void> {
     const correction = await controller(this.options.view);
     if (correction === undefined) return;
-    this.#estimatesToSkip = LOOKS;
+    this.#estimatesToSkip = IDLE_WINDOW_SAMPLES;
     this.#post({ kind: 'lending', resources: [] });
     const message = `Container preempted by QoS correction: ${correction.why}`;
     for (const { containerId, executorId, frameworkId } of correction.givers)

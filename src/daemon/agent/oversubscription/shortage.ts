@@ -1,5 +1,5 @@
 /** Detects when revocable tasks cause CPU or memory contention, and chooses the executor to preempt. */
-import type { Amounts, Tenant } from './tenants.js';
+import type { CpuAndMemory, ExecutorAllocation } from './tenants.js';
 
 /** Fraction of free memory below which it could run out before the next sample. */
 const NO_MEMORY = 0.05;
@@ -16,10 +16,10 @@ const LONG_MEMORY_WAIT = 0.1;
 const LONG_CPU_WAIT = 0.25;
 const ENOUGH_CPUS = 0.9;
 /** Executors that use less than this are not worth preempting. */
-const LEAST_USE: Amounts = { cpus: 0.05, memMb: 8 };
+const MIN_VICTIM_USAGE: CpuAndMemory = { cpus: 0.05, memMb: 8 };
 
-export interface Shortage {
-  readonly of: keyof Amounts;
+export interface ResourceContention {
+  readonly of: keyof CpuAndMemory;
   /** A human-readable reason, with the measurements. */
   readonly why: string;
 }
@@ -31,7 +31,7 @@ export interface MemoryState {
   readonly waited: number;
 }
 
-export function findMemoryShortage({ freeMemMb, memMb, waited }: MemoryState): Shortage | undefined {
+export function findMemoryPressure({ freeMemMb, memMb, waited }: MemoryState): ResourceContention | undefined {
   const part = freeMemMb / memMb;
   const isShort = part < NO_MEMORY || (part < LITTLE_MEMORY && waited > LONG_MEMORY_WAIT);
   if (!isShort) return undefined;
@@ -40,16 +40,16 @@ export function findMemoryShortage({ freeMemMb, memMb, waited }: MemoryState): S
 }
 
 /** An executor's usage since the previous sample. */
-export interface Fare {
-  readonly tenant: Tenant;
+export interface ExecutorUsageSample {
+  readonly tenant: ExecutorAllocation;
   /** Average cores and current memory in MB. */
-  readonly used: Amounts;
+  readonly used: CpuAndMemory;
   /** Fraction of the time spent waiting for a CPU. */
   readonly waited: number;
 }
 
-export function findHeldBack(fares: readonly Fare[]): Shortage | undefined {
-  const heldBack = fares.find(
+export function findCpuStarvation(samples: readonly ExecutorUsageSample[]): ResourceContention | undefined {
+  const heldBack = samples.find(
     ({ tenant: { firm }, used, waited }) => waited > LONG_CPU_WAIT && used.cpus < ENOUGH_CPUS * firm.cpus,
   );
   if (heldBack === undefined) return undefined;
@@ -59,8 +59,8 @@ export function findHeldBack(fares: readonly Fare[]): Shortage | undefined {
 }
 
 /** Returns the revocable executor that uses most of the scarce resource, or undefined if no preemption would help. */
-export function whoGives({ of }: Shortage, fares: readonly Fare[]): Tenant | undefined {
-  const candidates = fares.filter(({ tenant, used }) => tenant.isLent && used[of] >= LEAST_USE[of]);
+export function choosePreemptionVictim({ of }: ResourceContention, samples: readonly ExecutorUsageSample[]): ExecutorAllocation | undefined {
+  const candidates = samples.filter(({ tenant, used }) => tenant.isLent && used[of] >= MIN_VICTIM_USAGE[of]);
   return candidates.toSorted((one, other) => other.used[of] - one.used[of])[0]?.tenant;
 }
 

@@ -3,37 +3,37 @@ import { Resources } from '../../../offers/resources/resources.js';
 import { isTerminal } from '../../../wire/task-state.js';
 import type { AgentView, ExecutorView } from '../core/model/view.js';
 
-export interface Amounts {
+export interface CpuAndMemory {
   readonly cpus: number;
   readonly memMb: number;
 }
 
 /** The allocation of an executor and its tasks, which is the unit of preemption. */
-export interface Tenant {
+export interface ExecutorAllocation {
   readonly frameworkId: string;
   readonly executorId: string;
   readonly containerId: string;
   /** The executor's containers that have a running process. */
   readonly containers: readonly { readonly id: string; readonly pid: number }[];
   /** The non-revocable allocation. `lent` is the revocable one. */
-  readonly firm: Amounts;
-  readonly lent: Amounts;
+  readonly firm: CpuAndMemory;
+  readonly lent: CpuAndMemory;
   /** Whether any of its resources is revocable, whatever its name. */
   readonly isLent: boolean;
 }
 
-export function tenantsOf(view: AgentView): readonly Tenant[] {
-  return executorsOf(view).map(tenantOf);
+export function executorAllocationsOf(view: AgentView): readonly ExecutorAllocation[] {
+  return executorsOf(view).map(allocationOf);
 }
 
 /** Returns the executors with revocable resources. It is cheap in the common case that there are none. */
-export function borrowersOf(view: AgentView): readonly Tenant[] {
-  const asksForLoan = ({ info, tasks }: ExecutorView) =>
+export function revocableAllocationsOf(view: AgentView): readonly ExecutorAllocation[] {
+  const hasRevocable = ({ info, tasks }: ExecutorView) =>
     [info, ...Array.from(tasks.values(), (task) => task.info)].some(
       (one) => one?.resources?.some(({ revocable }) => revocable !== undefined) === true,
     );
-  const asking = executorsOf(view).filter(asksForLoan);
-  return asking.map(tenantOf).filter(({ isLent }) => isLent);
+  const candidates = executorsOf(view).filter(hasRevocable);
+  return candidates.map(allocationOf).filter(({ isLent }) => isLent);
 }
 
 function executorsOf({ frameworks }: AgentView): readonly ExecutorView[] {
@@ -41,7 +41,7 @@ function executorsOf({ frameworks }: AgentView): readonly ExecutorView[] {
   return all.filter(({ container }) => container.phase !== 'over');
 }
 
-function tenantOf({ container, executorId, frameworkId, info, tasks }: ExecutorView): Tenant {
+function allocationOf({ container, executorId, frameworkId, info, tasks }: ExecutorView): ExecutorAllocation {
   const live = [...tasks.values()].filter(({ state }) => !isTerminal(state));
   const held = Resources.sum([info, ...live.map((task) => task.info)].map((one) => Resources.of(one?.resources ?? [])));
   const pids = new Map([container, ...live.map((task) => task.container)].map(({ id, pid }) => [id, pid]));
@@ -56,11 +56,11 @@ function tenantOf({ container, executorId, frameworkId, info, tasks }: ExecutorV
   };
 }
 
-export function amountsOf(resources: Resources): Amounts {
+export function amountsOf(resources: Resources): CpuAndMemory {
   return { cpus: resources.scalar('cpus'), memMb: resources.scalar('mem') };
 }
 
-export function sumOf(amounts: readonly Amounts[]): Amounts {
+export function sumOf(amounts: readonly CpuAndMemory[]): CpuAndMemory {
   return amounts.reduce((sum, { cpus, memMb }) => ({ cpus: sum.cpus + cpus, memMb: sum.memMb + memMb }), {
     cpus: 0,
     memMb: 0,

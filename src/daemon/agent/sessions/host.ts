@@ -8,12 +8,12 @@ import type * as mesos from '../../../wire/gen/mesos.js';
 import { containerIdOf } from '../core/model/container-run.js';
 import { isBuiltIn } from '../core/model/executor-run.js';
 import type { AgentView, ExecutorView, TaskView } from '../core/model/view.js';
-import { seenUserOf, streamsOf, workingDirOf } from '../shell/container-spec.js';
-import type { GuestHost } from '../shell/guests.js';
+import { processUserOf, streamsOf, workingDirOf } from '../shell/container-spec.js';
+import type { ExecParent } from '../shell/guests.js';
 import { type TaskEnvironmentOptions, taskEnvironment } from '../shell/task-environment.js';
 import { attachedVolumesIn, volumesIn } from '../shell/task-volumes.js';
 
-export interface Host extends GuestHost {
+export interface ExecTarget extends ExecParent {
   /** The container's id in the APIs. A group task's id has a parent. */
   readonly id: mesos.ContainerID;
   /** The task's own streams, if clients can attach to them. */
@@ -22,14 +22,14 @@ export interface Host extends GuestHost {
   readonly volumes?: readonly ContainerVolume[] | undefined;
 }
 
-export interface HostSurroundings extends Pick<TaskEnvironmentOptions, 'agentId' | 'config' | 'endpoint'> {
+export interface ExecTargetDeps extends Pick<TaskEnvironmentOptions, 'agentId' | 'config' | 'endpoint'> {
   readonly workDir: string;
   sandboxPath(run: Pick<ExecutorView, 'frameworkId' | 'executorId' | 'container'>): string;
   imageOf(containerId: string): ProvidedImage | undefined;
 }
 
 /** Returns the exec target, or undefined if no task or executor process runs in the container. */
-export function findHost(view: AgentView, containerId: string, surroundings: HostSurroundings): Host | undefined {
+export function findExecTarget(view: AgentView, containerId: string, deps: ExecTargetDeps): ExecTarget | undefined {
   const isMeant = ({ container }: Pick<ExecutorView, 'container'>) =>
     container.id === containerId && container.phase === 'running';
   for (const { executors, info: framework, tasks } of view.frameworks.values()) {
@@ -37,16 +37,16 @@ export function findHost(view: AgentView, containerId: string, surroundings: Hos
     // The built-in executor's container has no process to join.
     if (executor !== undefined && isBuiltIn(executor)) return undefined;
     const run = executor ?? [...tasks.values()].find(isMeant);
-    if (run !== undefined) return describeHost(run, framework, surroundings);
+    if (run !== undefined) return describeExecTarget(run, framework, deps);
   }
   return undefined;
 }
 
-function describeHost(
+function describeExecTarget(
   run: ExecutorView | TaskView,
   framework: mesos.FrameworkInfo,
-  { agentId, config, endpoint, imageOf, sandboxPath, workDir }: HostSurroundings,
-): Host {
+  { agentId, config, endpoint, imageOf, sandboxPath, workDir }: ExecTargetDeps,
+): ExecTarget {
   const isTask = 'taskId' in run;
   const [first] = isTask ? [run] : run.tasks.values();
   const executor = isTask ? undefined : run.info;
@@ -60,7 +60,7 @@ function describeHost(
     containerId: run.container.id,
     environment: taskEnvironment({ agentId, config, endpoint, framework, sandboxDir, task, executor, within, image }),
     sandboxDir,
-    user: seenUserOf({ executor, framework, task }),
+    user: processUserOf({ executor, framework, task }),
     workingDir: workingDirOf({ executor, task }, image),
     streams: streamsOf(executor ?? task),
     volumes: [...volumesIn(workDir, executor ?? task), ...(isTask ? [] : attachedVolumesIn(workDir, run))],

@@ -6,16 +6,16 @@ import { messageOf } from '../../../base/error.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
 import type { Containerizer, UserScope } from '../../../runtime/containerizer.js';
 import type { ContainerStreams } from '../../../runtime/streams/container-streams.js';
-import { unsupportedBySession } from '../../../runtime/support.js';
+import { findUnsupportedExecField } from '../../../runtime/support.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import { type ContainerEnd, describeEnd } from '../containers/container-end.js';
+import { type ContainerExit, toContainerExit } from '../containers/container-end.js';
 import { formatContainerId } from '../containers/container-id.js';
 import { programOf, terminalOf } from '../shell/container-spec.js';
-import type { GuestSpec, Guests } from '../shell/guests.js';
+import type { ExecSpec, ExecProcesses } from '../shell/guests.js';
 import { ownVariables } from '../shell/task-environment.js';
 import { Attachments } from './attachments.js';
 import { failedStartOf } from './failed-start.js';
-import type { Host } from './host.js';
+import type { ExecTarget } from './host.js';
 import { Switchboard } from './switchboard.js';
 
 /** Maximum number of concurrent sessions per task. */
@@ -24,10 +24,10 @@ const MAX_SESSIONS = 64;
 const MAX_REMEMBERED = 1_000;
 
 export interface SessionsOptions {
-  readonly guests: Guests;
+  readonly guests: ExecProcesses;
   readonly containerizer: Pick<Containerizer, 'attach' | 'destroy' | 'signal' | 'userScopeOf'>;
   /** Returns the exec target, or undefined if no such container is running. */
-  findHost(id: mesos.ContainerID): Host | undefined;
+  findHost(id: mesos.ContainerID): ExecTarget | undefined;
 }
 
 export interface SessionRequest {
@@ -41,7 +41,7 @@ export interface Session {
   /** The id used by the containerizer. Undefined if the command could not start. */
   readonly containerId: string | undefined;
   readonly switchboard: Switchboard;
-  readonly ended: Promise<ContainerEnd>;
+  readonly ended: Promise<ContainerExit>;
   signal(signalNumber: number): Promise<void>;
   /** Kills the session's remaining processes. */
   end(): void;
@@ -75,7 +75,7 @@ export class Sessions {
     const host = id.parent && this.#options.findHost(id.parent);
     if (host === undefined) return reject('invalid', `Parent container ${parentOf(path)} does not exist`);
     if (this.#entries.has(path)) return 'taken';
-    const spec = guestSpec(request);
+    const spec = execSpec(request);
     if (!('argv' in spec)) return spec;
     const running = [...this.#entries.values()].filter(
       ({ hasEnded, hostId }) => !hasEnded && hostId === host.containerId,
@@ -138,7 +138,7 @@ export class Sessions {
     this.#entries.delete(formatContainerId(id));
   }
 
-  async #start(host: Host, spec: GuestSpec): Promise<Session> {
+  async #start(host: ExecTarget, spec: ExecSpec): Promise<Session> {
     const { containerizer, guests } = this.#options;
     const hasTerminal = spec.streams?.terminal !== undefined;
     let streams: ContainerStreams | undefined;
@@ -151,7 +151,7 @@ export class Sessions {
       return {
         containerId,
         switchboard,
-        ended: ended.then(describeEnd),
+        ended: ended.then(toContainerExit),
         signal: (signalNumber) => containerizer.signal(containerId, signalNumber),
         end: () => {
           switchboard.close();
@@ -165,7 +165,7 @@ export class Sessions {
       return {
         containerId: undefined,
         switchboard: new Switchboard(failed.streams, hasTerminal),
-        ended: Promise.resolve(describeEnd(failed)),
+        ended: Promise.resolve(toContainerExit(failed)),
         signal: () => Promise.resolve(),
         end: () => undefined,
       };
@@ -185,9 +185,9 @@ function parentOf(path: string): string {
   return path.slice(0, path.lastIndexOf('.'));
 }
 
-function guestSpec({ command, container }: SessionRequest): GuestSpec | Rejection {
+function execSpec({ command, container }: SessionRequest): ExecSpec | Rejection {
   if (command?.value === undefined || command.value === '') return reject('invalid', "Expecting 'command.value'");
-  const unsupported = unsupportedBySession(command, container);
+  const unsupported = findUnsupportedExecField(command, container);
   if (unsupported !== undefined) return reject('invalid', `${unsupported} is not supported for a session`);
   return {
     ...programOf(command),

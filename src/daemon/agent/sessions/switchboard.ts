@@ -8,7 +8,7 @@ import type { ContainerOutput, WindowSize } from '../../../runtime/streams/frame
 
 export type ProgramStreams = Pick<ContainerStreams, 'read' | 'write' | 'endInput' | 'resize' | 'leave' | 'close'>;
 
-export interface Spectator {
+export interface OutputSubscriber {
   /** Delivers output and resolves when the subscriber can accept more. Never rejects. */
   take(output: ContainerOutput): Promise<void>;
   /** Signals the end of the output. */
@@ -16,7 +16,7 @@ export interface Spectator {
 }
 
 /** Exclusive access to a process's input. */
-export interface Keyboard {
+export interface InputHandle {
   write(data: Uint8Array): Promise<void>;
   endInput(): Promise<void>;
   resize(size: WindowSize): void;
@@ -26,11 +26,11 @@ export interface Keyboard {
 
 export class Switchboard {
   readonly #streams: ProgramStreams;
-  readonly #spectators = new Set<Spectator>();
+  readonly #subscribers = new Set<OutputSubscriber>();
   readonly #over = deferred<void>();
   readonly #onUnused: () => void;
   #state: 'waiting' | 'reading' | 'over' = 'waiting';
-  #hasKeyboard = true;
+  #isInputFree = true;
 
   /** `onUnused` is called when the last client has left. */
   constructor(
@@ -53,32 +53,32 @@ export class Switchboard {
   }
 
   /** Subscribes to the output. The first subscriber gets it from the beginning, later ones from now on. */
-  watch(spectator: Spectator): void {
+  watch(subscriber: OutputSubscriber): void {
     if (this.#state === 'over') {
-      spectator.end();
+      subscriber.end();
       return;
     }
-    this.#spectators.add(spectator);
+    this.#subscribers.add(subscriber);
     this.start();
   }
 
-  leave(spectator: Spectator): void {
-    this.#spectators.delete(spectator);
-    this.#look();
+  leave(subscriber: OutputSubscriber): void {
+    this.#subscribers.delete(subscriber);
+    this.#notifyIfUnused();
   }
 
   /** Acquires the input, or returns undefined if another client holds it. */
-  takeKeyboard(): Keyboard | undefined {
-    if (!this.#hasKeyboard) return undefined;
-    this.#hasKeyboard = false;
+  acquireInput(): InputHandle | undefined {
+    if (!this.#isInputFree) return undefined;
+    this.#isInputFree = false;
     const streams = this.#streams;
     return {
       write: (data) => streams.write(data),
       endInput: () => streams.endInput(),
       resize: (size) => streams.resize(size),
       release: () => {
-        this.#hasKeyboard = true;
-        this.#look();
+        this.#isInputFree = true;
+        this.#notifyIfUnused();
       },
     };
   }
@@ -87,17 +87,17 @@ export class Switchboard {
     this.#streams.close();
   }
 
-  #look(): void {
-    if (this.#hasKeyboard && this.#spectators.size === 0) this.#onUnused();
+  #notifyIfUnused(): void {
+    if (this.#isInputFree && this.#subscribers.size === 0) this.#onUnused();
   }
 
   async #read(): Promise<void> {
     this.#state = 'reading';
     for await (const output of this.#streams.read())
-      await Promise.all(Array.from(this.#spectators, (spectator) => spectator.take(output)));
+      await Promise.all(Array.from(this.#subscribers, (subscriber) => subscriber.take(output)));
     this.#state = 'over';
-    for (const spectator of this.#spectators) spectator.end();
-    this.#spectators.clear();
+    for (const subscriber of this.#subscribers) subscriber.end();
+    this.#subscribers.clear();
     this.#over.resolve();
   }
 }

@@ -5,19 +5,19 @@
  */
 import type { Logger } from '../../../base/system/logger.js';
 import { Resources } from '../../../offers/resources/resources.js';
-import type { ToldValues } from '../../../runtime/fingerprint/capacity.js';
+import type { AdvertisedResources } from '../../../runtime/fingerprint/capacity.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { AgentConfig } from '../../config/agent-config.js';
 import type { CheckpointState } from '../core/protocol.js';
 import { changedError, findIncompatibilities } from './reconfiguration.js';
 
-export interface Return {
+export interface AgentAdmissionOptions {
   readonly config: Pick<AgentConfig, 'hostname' | 'port' | 'reconfigurationPolicy'>;
   readonly state: Pick<CheckpointState, 'agent' | 'resources'>;
   readonly bootId: string;
   readonly checkpointDir: string;
   readonly logger: Logger;
-  describe(told?: ToldValues): Promise<mesos.AgentInfo>;
+  describe(registered?: AdvertisedResources): Promise<mesos.AgentInfo>;
 }
 
 export interface Admission {
@@ -27,7 +27,7 @@ export interface Admission {
 }
 
 /** Returns the AgentInfo to use. Throws REFUSED if it is incompatible with the previous registration. */
-export async function admit({ bootId, checkpointDir, config, describe, logger, state }: Return): Promise<Admission> {
+export async function admit({ bootId, checkpointDir, config, describe, logger, state }: AgentAdmissionOptions): Promise<Admission> {
   const agentInfo = await describe();
   const before = state.agent?.agent_info;
   if (before?.id === undefined) return { agentInfo, isNewAgent: false };
@@ -41,13 +41,13 @@ export async function admit({ bootId, checkpointDir, config, describe, logger, s
   const hasMore = findChanges(agentInfo, 'additive').length === 0;
   // Keep the id if possible, because frameworks locate their volumes by it.
   if (isSameBoot || (state.resources.length > 0 && !hasMore)) {
-    const asTold = await describe(toldOf(before));
-    if (findChanges(asTold).length === 0) {
+    const asRegistered = await describe(registeredValuesOf(before));
+    if (findChanges(asRegistered).length === 0) {
       logger.warn(
         { agentId, changes },
         `this agent goes on offering what its cluster was told; ${adviceFor(hasMore, checkpointDir)}`,
       );
-      return { agentInfo: asTold, isNewAgent: false };
+      return { agentInfo: asRegistered, isNewAgent: false };
     }
   }
   if (isSameBoot) throw changedError(changes, reconfigurationPolicy, checkpointDir);
@@ -61,7 +61,7 @@ function adviceFor(hasMore: boolean, checkpointDir: string): string {
     : `tasks may use less: to offer only that, drain the agent, stop it and delete ${checkpointDir}, which forgets reservations and volumes`;
 }
 
-function toldOf({ resources }: mesos.AgentInfo): ToldValues {
-  const told = Resources.of(resources ?? []);
-  return { cpus: told.scalar('cpus'), mem: told.scalar('mem') };
+function registeredValuesOf({ resources }: mesos.AgentInfo): AdvertisedResources {
+  const registered = Resources.of(resources ?? []);
+  return { cpus: registered.scalar('cpus'), mem: registered.scalar('mem') };
 }

@@ -36,12 +36,12 @@ import { containerSize } from '../core/model/container-size.js';
 import type { TaskView } from '../core/model/view.js';
 import type {
   AgentEvent,
-  AgentPlace,
+  AgentAddress,
   CheckpointState,
-  ContainerFate,
-  CoreEnd,
+  RecoveredContainerState,
+  AgentCoreExit,
   LaunchRequest,
-  TaskPlace,
+  TaskLocation,
 } from '../core/protocol.js';
 import { DriverSessions } from '../drivers/driver-sessions.js';
 import { machineIpOf } from '../drivers/machine-ip.js';
@@ -52,16 +52,16 @@ import { imageReportOf } from '../images/image-report.js';
 import { createOversubscription } from '../oversubscription/create-oversubscription.js';
 import type { Gauges } from '../oversubscription/gauges.js';
 import type { Oversubscription } from '../oversubscription/oversubscription.js';
-import { UsageWatch } from '../usage/usage-watch.js';
+import { UsageMonitor } from '../usage/usage-watch.js';
 import { allOrNone } from './all-or-none.js';
-import { Checks } from './checks/checks.js';
+import { CheckRunner } from './checks/checks.js';
 import { CommandChecks } from './checks/command-checks.js';
 import { networkOf } from './checks/task-network.js';
-import { containerSpec, refuseUnreachable, seenUserOf, userOf, workingDirOf } from './container-spec.js';
+import { containerSpec, refuseUnreachable, processUserOf, userOf, workingDirOf } from './container-spec.js';
 import { CoreDriver, type ShellEffect } from './core-driver.js';
 import { ExecutorStreams } from './executor-streams.js';
 import { Launches } from './launches.js';
-import { MachineWatch } from './machine-watch.js';
+import { HostResourceMonitor } from './machine-watch.js';
 import type { NewRun, Sandboxes } from './sandboxes.js';
 import { taskEnvironment } from './task-environment.js';
 import { refuseCoveredFiles, TaskVolumes } from './task-volumes.js';
@@ -72,9 +72,9 @@ const SIGTERM = 15;
 /** Container creation mostly waits for the kernel, so higher concurrency only slows each launch. */
 const MAX_CONCURRENT_LAUNCHES = 16;
 /** Interval of host resource checks. A disk can fill in seconds, and a check takes microseconds. */
-const LOOK_INTERVAL_MS = 5_000;
+const HOST_CHECK_INTERVAL_MS = 5_000;
 /** How long shutdown waits for sent signals to be checkpointed, so that a full disk cannot block it. */
-const SIGNAL_PATIENCE_MS = 1_000;
+const SIGNAL_FLUSH_TIMEOUT_MS = 1_000;
 
 export interface AgentShellOptions {
   readonly config: AgentConfig;
@@ -100,7 +100,7 @@ export interface AgentShellOptions {
   /** Returns the current advertised address. */
   locate(): AdvertisedAddress;
   onRegistered(agentId: string): void;
-  onEnd(end: CoreEnd): void;
+  onEnd(end: AgentCoreExit): void;
   /** Called on an unrecoverable error. */
   onFatal(error: unknown): void;
 }
@@ -115,12 +115,12 @@ export class AgentShell {
   readonly #link: LinkClient;
   readonly #users: Users;
   readonly #volumes: TaskVolumes;
-  readonly #watch: MachineWatch;
+  readonly #watch: HostResourceMonitor;
   readonly #oversubscription: Oversubscription;
   /** The resource usage history of containers. */
-  readonly usage: UsageWatch;
+  readonly usage: UsageMonitor;
   readonly #commandChecks: CommandChecks;
-  readonly #checks: Checks;
+  readonly #checks: CheckRunner;
   /** Resolves once the agent's sandbox directory exists. */
   #opened: Promise<void> = Promise.resolve();
   #recovered = false;
@@ -159,17 +159,17 @@ export class AgentShell {
     this.#commandChecks = new CommandChecks({
       containerizer,
       directory: join(config.workDir, 'checks'),
-      surroundings: (request) => this.#surroundings(request),
+      processContext: (request) => this.#processContext(request),
     });
-    this.#checks = new Checks({
+    this.#checks = new CheckRunner({
       network: networkOf(containerizer),
       commands: this.#commandChecks,
       post: (event) => this.#driver.post(event),
     });
-    this.#watch = new MachineWatch({
+    this.#watch = new HostResourceMonitor({
       clock,
       places: [config.workDir, join(config.workDir, 'runtime')],
-      intervalMs: LOOK_INTERVAL_MS,
+      intervalMs: HOST_CHECK_INTERVAL_MS,
       onResult: (full, isCheckpointBlocked) => this.#driver.post({ kind: 'machine-full', full, isCheckpointBlocked }),
       onFull: () => {
         options.fetcher.makeRoom();
@@ -182,7 +182,7 @@ export class AgentShell {
       logger,
       post: (event) => this.#driver.post(event),
     });
-    this.usage = new UsageWatch({
+    this.usage = new UsageMonitor({
       clock,
       gauges: options.gauges,
       view: core.view,
@@ -197,7 +197,7 @@ export class AgentShell {
       logger,
       hello: () => ({ cluster_id: core.view.clusterId, highest_term: core.view.highestTerm }),
       observer: {
-        onUp: (welcome) => this.#driver.post({ kind: 'link-up', welcome, place: this.#place() }),
+        onUp: (welcome) => this.#driver.post({ kind: 'link-up', welcome, place: this.#address() }),
         onKeys: ({ within_seconds: seconds }) => options.onKeysNotice?.(seconds * 1000),
         onFrame: (_channel, frame) => this.#driver.post({ kind: 'frame', frame }),
         onLost: (reason, detail) => {
@@ -215,7 +215,7 @@ export class AgentShell {
   }
 
   /** Passes the recovered state to the core and resolves once the result is durable. Call `join` afterwards. */
-  async recover(checkpoint: CheckpointState, fates: ReadonlyMap<string, ContainerFate>): Promise<void> {
+  async recover(checkpoint: CheckpointState, fates: ReadonlyMap<string, RecoveredContainerState>): Promise<void> {
     const { sandboxes } = this.#options;
     const agentId = checkpoint.agent?.agent_info.id?.value;
     if (agentId !== undefined) await sandboxes.open(agentId);
@@ -256,7 +256,7 @@ export class AgentShell {
 
   /** Stops the shell. Containers keep running; launches whose command has not started are aborted. */
   async close(): Promise<void> {
-    const told = this.#link.close();
+    const notified = this.#link.close();
     this.#watch.close();
     this.#oversubscription.close();
     this.usage.close();
@@ -264,8 +264,8 @@ export class AgentShell {
     this.executors.close();
     this.#checks.close();
     const ended = Promise.allSettled([...this.#signalling, this.#commandChecks.close()]);
-    await Promise.race([ended, delay(SIGNAL_PATIENCE_MS, undefined, { ref: false })]);
-    await Promise.all([told, this.#driver.stop()]);
+    await Promise.race([ended, delay(SIGNAL_FLUSH_TIMEOUT_MS, undefined, { ref: false })]);
+    await Promise.all([notified, this.#driver.stop()]);
   }
 
   /**
@@ -356,11 +356,11 @@ export class AgentShell {
   /** Sends SIGTERM. The grace period starts even if signaling fails. */
   #terminate(containerId: string): Promise<void> {
     const sent = this.#options.containerizer.signal(containerId, SIGTERM);
-    const tell = () => this.#driver.postDurably({ kind: 'container-signalled', containerId });
-    const told = sent.then(tell, tell);
-    const forget = () => this.#signalling.delete(told);
-    this.#signalling.add(told);
-    told.then(forget, forget);
+    const notify = () => this.#driver.postDurably({ kind: 'container-signalled', containerId });
+    const notified = sent.then(notify, notify);
+    const forget = () => this.#signalling.delete(notified);
+    this.#signalling.add(notified);
+    notified.then(forget, forget);
     return sent;
   }
 
@@ -428,7 +428,7 @@ export class AgentShell {
     const unsupported = findUnsupportedImage(container, containerizer.abilitiesFor(container).isolation);
     if (unsupported !== undefined) return Promise.reject(unsupportedHere(unsupported));
     const uris = command?.uris ?? [];
-    if (uris.length === 0) fetcher.countNothing();
+    if (uris.length === 0) fetcher.recordEmptyFetch();
     const needsDeclarations = hasDockerSemantics(request);
     const fetchFiles = (signal: AbortSignal) => this.#fetchFiles(request, uris, signal);
     // With a Docker Engine or with Docker semantics, a registry login may be among the files.
@@ -436,13 +436,13 @@ export class AgentShell {
       return fetchFiles(signal).then((sandboxDir) =>
         images.provide(containerId, container, signal, { needsDeclarations, sandboxDir }),
       );
-    const works = [
+    const steps = [
       ...(uris.length === 0 ? [] : [fetchFiles]),
       ...(needsImages(container)
         ? [(signal: AbortSignal) => images.provide(containerId, container, signal, { needsDeclarations })]
         : []),
     ];
-    return works.length === 0 ? undefined : allOrNone(works, signal);
+    return steps.length === 0 ? undefined : allOrNone(steps, signal);
   }
 
   /** Creates the sandbox early, fetches the files into it and returns its path. */
@@ -468,7 +468,7 @@ export class AgentShell {
     if (hasAttachedOutput(request.task.labels)) await createCursors(sandboxDir);
     const volumes = await this.#volumes.prepare(request, await this.#idsOf(userOf(request)));
     const outerVolumes = await this.#volumes.prepareOuter(request, (user) => this.#idsOf(user));
-    const { environment } = this.#surroundings(request, await this.#tokenFor(request));
+    const { environment } = this.#processContext(request, await this.#tokenFor(request));
     const image = this.#options.images.find(request.containerId);
     const imageVolumes = this.#options.images.findVolumes(request.containerId);
     if (hasDockerSemantics(request)) await this.#reportImage(request);
@@ -510,8 +510,8 @@ export class AgentShell {
   }
 
   /** Returns the environment, user and working directory of a task and its checks. */
-  #surroundings(
-    request: TaskPlace & Pick<LaunchRequest, 'executor'>,
+  #processContext(
+    request: TaskLocation & Pick<LaunchRequest, 'executor'>,
     token?: string,
   ): Pick<ContainerSpec, 'environment' | 'user' | 'workingDir'> {
     const { config, drivers, images, locate, sandboxes } = this.#options;
@@ -524,7 +524,7 @@ export class AgentShell {
     const endpoint = this.#endpoint();
     return {
       environment: taskEnvironment({ ...request, ...ofExecutor, config, endpoint, sandboxDir, image, token }),
-      user: seenUserOf(request),
+      user: processUserOf(request),
       workingDir: workingDirOf(request, image),
     };
   }
@@ -534,7 +534,7 @@ export class AgentShell {
     return hostAndPort(ip, port);
   }
 
-  #place(): AgentPlace {
+  #address(): AgentAddress {
     const { ip, hostname } = this.#options.locate();
     return { ip, hostname };
   }
@@ -562,7 +562,7 @@ function unsupportedHere(field: string): MesoError {
   return new MesoError('LAUNCH_FAILED', `${field} is not supported by this agent`);
 }
 
-function runIdsOf(place: TaskPlace & Pick<LaunchRequest, 'executor'>): NewRun {
+function runIdsOf(place: TaskLocation & Pick<LaunchRequest, 'executor'>): NewRun {
   const { agentId, containerId, executor, framework, task, within } = place;
   const taskId = task.task_id.value;
   return {

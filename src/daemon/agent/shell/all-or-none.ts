@@ -2,11 +2,11 @@
 
 /** Waits for all steps to stop. Rejects with the first error. */
 export async function allOrNone(
-  works: readonly ((signal: AbortSignal) => Promise<unknown>)[],
+  steps: readonly ((signal: AbortSignal) => Promise<unknown>)[],
   signal: AbortSignal,
 ): Promise<void> {
   const failure = new AbortController();
   const either = AbortSignal.any([signal, failure.signal]);
-  await Promise.all(works.map((work) => work(either).catch((error: unknown) => failure.abort(error))));
+  await Promise.all(steps.map((work) => work(either).catch((error: unknown) => failure.abort(error))));
   failure.signal.throwIfAborted();
 }

@@ -17,7 +17,7 @@ import { containerSize } from '../core/model/container-size.js';
 import type { LaunchRequest } from '../core/protocol.js';
 import { dockerProgramOfImage, programOfImage } from '../images/image-program.js';
 
-export interface ContainerSurroundings {
+export interface ContainerSpecInputs {
   readonly environment: Readonly<Record<string, string>>;
   readonly sandboxDir: string;
   readonly volumes: readonly ContainerVolume[];
@@ -31,9 +31,9 @@ export interface ContainerSurroundings {
 }
 
 /** The core has validated `request`: it has a command, with a value unless the image can supply one. */
-export function containerSpec(request: LaunchRequest, surroundings: ContainerSurroundings): ContainerSpec {
+export function containerSpec(request: LaunchRequest, inputs: ContainerSpecInputs): ContainerSpec {
   const { executor, outerSize, task, within } = request;
-  const { environment, image, sandboxDir, volumes } = surroundings;
+  const { environment, image, sandboxDir, volumes } = inputs;
   const { command, container } = executor ?? task;
   const options = runOptionsOf(request);
   return {
@@ -42,7 +42,7 @@ export function containerSpec(request: LaunchRequest, surroundings: ContainerSur
       containerId: within.containerId,
       size: outerSize,
       networkInfos: within.networks,
-      volumes: surroundings.outerVolumes,
+      volumes: inputs.outerVolumes,
     },
     ...launchedProgram(present(command, 'whatever is launched has a command'), container, image?.runtime, options),
     environment,
@@ -51,8 +51,8 @@ export function containerSpec(request: LaunchRequest, surroundings: ContainerSur
     workingDir: workingDirOf(request, image?.runtime),
     docker: options && dockerSpecOf(task, options, image?.runtime.declarations),
     volumes,
-    imageVolumes: surroundings.imageVolumes,
-    user: surroundings.switchUser ? seenUserOf(request) : undefined,
+    imageVolumes: inputs.imageVolumes,
+    user: inputs.switchUser ? processUserOf(request) : undefined,
     ...containerSize(executor, [task]),
     hostname: (image && options?.hostname) ?? hostnameOf(container, within),
     names: namesOf(request),
@@ -89,7 +89,7 @@ export function userOf({
 }
 
 /** Returns the user that the process runs as. Undefined if none is set or Docker Engine chooses it. */
-export function seenUserOf(request: Parameters<typeof userOf>[0]): string | undefined {
+export function processUserOf(request: Parameters<typeof userOf>[0]): string | undefined {
   return bringsOwnImage((request.executor ?? request.task).container) ? undefined : userOf(request);
 }
 

@@ -7,20 +7,20 @@ import { isTerminal } from '../../../wire/task-state.js';
 import { sizeOfLaunch } from '../containers/launch-spec.js';
 import { fromContainerRow } from '../core/model/container-row.js';
 import { containerSize } from '../core/model/container-size.js';
-import type { CheckpointState, ContainerFate } from '../core/protocol.js';
+import type { CheckpointState, RecoveredContainerState } from '../core/protocol.js';
 import { findNetworks } from './found-networks.js';
 
 /**
  * Returns the states by container id. Containers missing from the checkpoint are destroyed. For `isCpuRequestHard`, see
  * `containerSize`.
  */
-export async function findFates(
+export async function recoverContainerStates(
   containerizer: Containerizer,
   state: CheckpointState,
   isCpuRequestHard: boolean,
-): Promise<ReadonlyMap<string, ContainerFate>> {
-  const asked = readRequests(state);
-  const { parents, programs, tasks } = asked;
+): Promise<ReadonlyMap<string, RecoveredContainerState>> {
+  const requests = readRequests(state);
+  const { parents, programs, tasks } = requests;
   const sizeOf = (id: string) => {
     const [program, infos] = [programs.get(id), tasks.get(id)];
     return program === undefined && infos === undefined
@@ -36,15 +36,15 @@ export async function findFates(
     return [{ ...fromContainerRow(container), within, containerInfo, resources: sizeOf(id) }];
   });
   const recovered = await containerizer.recover(known);
-  const fates = recovered.map(async (container): Promise<[string, ContainerFate]> => {
+  const states = recovered.map(async (container): Promise<[string, RecoveredContainerState]> => {
     const { containerId } = container;
     if (container.state === 'ended') return [containerId, { state: 'ended', termination: container.termination }];
-    const { description, networks: told, pid } = container.process;
-    const isToFind = told === undefined && hasNetworks(asked, containerId);
-    const networks = isToFind ? await findNetworks(containerizer, containerId) : told;
+    const { description, networks: reported, pid } = container.process;
+    const isToFind = reported === undefined && hasNetworks(requests, containerId);
+    const networks = isToFind ? await findNetworks(containerizer, containerId) : reported;
     return [containerId, { state: 'running', pid, networks, description }];
   });
-  return new Map(await Promise.all(fates));
+  return new Map(await Promise.all(states));
 }
 
 /** The checkpointed executors and tasks, by container id. */
@@ -70,13 +70,13 @@ function readRequests({ executors = [], tasks: rows }: CheckpointState): Request
 }
 
 /** Whether the container has named networks or shares those of its parent. */
-function hasNetworks(asked: Requests, id: string): boolean {
-  const program = asked.programs.get(id);
-  const infos = program === undefined ? (asked.tasks.get(id) ?? []) : [program];
-  const parent = asked.parents.get(id);
+function hasNetworks(requests: Requests, id: string): boolean {
+  const program = requests.programs.get(id);
+  const infos = program === undefined ? (requests.tasks.get(id) ?? []) : [program];
+  const parent = requests.parents.get(id);
   return (
     infos.some(({ container }) => namedNetworks(container).length > 0) ||
-    (parent !== undefined && hasNetworks(asked, parent))
+    (parent !== undefined && hasNetworks(requests, parent))
   );
 }
 

@@ -14,13 +14,13 @@ import type {
 import { type Deferred, deferred } from '../../../runtime/deferred.js';
 
 /** The properties that an exec process inherits from the task. */
-export interface GuestHost extends Pick<ContainerSpec, 'containerId' | 'environment' | 'user' | 'workingDir'> {
+export interface ExecParent extends Pick<ContainerSpec, 'containerId' | 'environment' | 'user' | 'workingDir'> {
   /** The directory for the output of a process without attached streams. */
   readonly sandboxDir: string;
 }
 
 /** The command of an exec process, and the settings that differ from the task's. */
-export interface GuestSpec extends Pick<ContainerSpec, 'argv' | 'program' | 'streams'> {
+export interface ExecSpec extends Pick<ContainerSpec, 'argv' | 'program' | 'streams'> {
   /** Lets the caller know the id before the launch. Defaults to a random id. */
   readonly containerId?: string | undefined;
   /** Added to the environment of the task. */
@@ -28,7 +28,7 @@ export interface GuestSpec extends Pick<ContainerSpec, 'argv' | 'program' | 'str
   readonly user?: string | undefined;
 }
 
-export interface Guest {
+export interface ExecProcess {
   readonly containerId: string;
   readonly ended: Promise<ContainerTermination>;
 }
@@ -39,7 +39,7 @@ const NO_RESOURCES: Pick<ContainerSpec, 'requests' | 'limits'> = {
   limits: {},
 };
 
-export class Guests {
+export class ExecProcesses {
   readonly #containerizer: Pick<Containerizer, 'launch'>;
   readonly #ends = new Map<string, Deferred<ContainerTermination>>();
 
@@ -51,10 +51,10 @@ export class Guests {
    * Launches an exec process. `starting` runs before the command, and prevents it by rejecting. Throws LAUNCH_FAILED.
    */
   async launch(
-    host: GuestHost,
-    { containerId = randomUuid(), environment, user, ...program }: GuestSpec,
+    host: ExecParent,
+    { containerId = randomUuid(), environment, user, ...program }: ExecSpec,
     starting: (checkpoint: ContainerCheckpoint) => Promise<void> = () => Promise.resolve(),
-  ): Promise<Guest> {
+  ): Promise<ExecProcess> {
     const end = deferred<ContainerTermination>();
     const spec: ContainerSpec = {
       ...program,

@@ -7,7 +7,7 @@
  */
 import { MesoError, messageOf } from '../../../base/error.js';
 import type { ContainerCheckpoint, Containerizer, ContainerSpec } from '../../../runtime/containerizer.js';
-import { isCausedByAbsence } from '../../../runtime/docker/engine-absence.js';
+import { isCausedByDockerOutage } from '../../../runtime/docker/engine-absence.js';
 import { isUnknownUserError } from '../../../runtime/users.js';
 import { namedNetworks } from '../../../wire/named-networks.js';
 import { DOWNLOAD_UPDATE_INTERVAL_MS } from '../core/limits.js';
@@ -157,7 +157,7 @@ export class Launches {
     clearTimeout(slowTimer);
     this.#byContainer.delete(request.containerId);
     const failure = { message: messageOf(error), ...(isUnknownUserError(error) ? { isUserUnknown: true } : {}) };
-    const failureCause = isCausedByAbsence(error) ? 'docker-engine' : undefined;
+    const failureCause = isCausedByDockerOutage(error) ? 'docker-engine' : undefined;
     this.#post({ kind: 'container-launch-failed', containerId: request.containerId, ...failure, failureCause });
   }
 

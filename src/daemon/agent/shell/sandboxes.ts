@@ -15,7 +15,7 @@ import type { ActionObject } from '../../../security/rules/approver.js';
 import { recordSandboxOwner } from '../access/sandbox-owner.js';
 
 /** Minimum free inodes, enough for about twenty concurrent launches. */
-const LEAST_INODES = 128;
+const MIN_FREE_INODES = 128;
 /** The number of components in FRAMEWORK/executors/EXECUTOR/runs/CONTAINER. */
 const SANDBOX_DEPTH = 5;
 
@@ -51,15 +51,15 @@ export class Sandboxes {
   async open(agentId: string): Promise<void> {
     const { files, workDir } = this.#options;
     this.#used?.add(agentDir(workDir, agentId));
-    const shown = `${createAgentDir(workDir, agentId)}/frameworks`;
+    const frameworksDir = `${createAgentDir(workDir, agentId)}/frameworks`;
     try {
-      await mkdir(shown, { recursive: true, mode: 0o755 });
+      await mkdir(frameworksDir, { recursive: true, mode: 0o755 });
     } catch (error) {
-      throw new MesoError('DISK', `cannot make the directory ${shown}: ${messageOf(error)}`, { cause: error });
+      throw new MesoError('DISK', `cannot make the directory ${frameworksDir}: ${messageOf(error)}`, { cause: error });
     }
-    for (const virtualPath of ['/frameworks', shown]) {
-      const rejection = await files.attach(virtualPath, shown, SANDBOX_DEPTH);
-      if (isRejection(rejection)) throw new MesoError('DISK', `cannot read ${shown}: ${rejection.message}`);
+    for (const virtualPath of ['/frameworks', frameworksDir]) {
+      const rejection = await files.attach(virtualPath, frameworksDir, SANDBOX_DEPTH);
+      if (isRejection(rejection)) throw new MesoError('DISK', `cannot read ${frameworksDir}: ${rejection.message}`);
     }
   }
 
@@ -166,7 +166,7 @@ export class Sandboxes {
 function lacksInodes(path: string): boolean {
   try {
     const { files, ffree } = statfsSync(path);
-    return files > 0 && ffree < LEAST_INODES;
+    return files > 0 && ffree < MIN_FREE_INODES;
   } catch {
     // Creating the sandbox will report the error.
     return false;

@@ -9,15 +9,15 @@ import { isRejection } from '../../../base/rejection.js';
 import { writeDurably } from '../../../base/system/durable-file.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { chooseIsolation } from '../../../runtime/isolators/choose-isolation.js';
-import { describeLosses } from '../../../runtime/isolators/losses.js';
+import { describeMissingIsolation } from '../../../runtime/isolators/losses.js';
 import { AUTO_ISOLATION, DEFAULT_ISOLATION, parseIsolation } from '../../../runtime/isolators/names.js';
-import { type MachineFacts, readMachineFacts } from '../../../runtime/isolators/requirements.js';
+import { type IsolationProbeResults, probeIsolationSupport } from '../../../runtime/isolators/requirements.js';
 
 const FILE = 'isolation';
 const EAGAIN = 11;
 const ENOMEM = 12;
 
-export interface IsolationWish {
+export interface IsolationRequest {
   /** The value of --isolation, which may include `auto`. Undefined means `auto`. */
   readonly asked: readonly string[] | undefined;
   readonly cgroupsRoot: string;
@@ -29,20 +29,20 @@ export interface IsolationWish {
 }
 
 /** Returns the isolator names for the containerizer. Throws ISOLATION_MISSING. */
-export async function settleIsolation(
-  { asked, cgroupsRoot, directory, hasRunBefore, logger }: IsolationWish,
-  readFacts: (options: { readonly cgroupsRoot: string }) => Promise<MachineFacts> = readMachineFacts,
+export async function resolveAgentIsolation(
+  { asked, cgroupsRoot, directory, hasRunBefore, logger }: IsolationRequest,
+  readFacts: (options: { readonly cgroupsRoot: string }) => Promise<IsolationProbeResults> = probeIsolationSupport,
 ): Promise<readonly string[]> {
   if (asked !== undefined && !asked.includes(AUTO_ISOLATION)) return asked;
-  const before = recallIsolation(directory) ?? (hasRunBefore ? DEFAULT_ISOLATION : []);
+  const before = readStoredIsolation(directory) ?? (hasRunBefore ? DEFAULT_ISOLATION : []);
   const facts = await readFacts({ cgroupsRoot });
-  if (isShort(facts))
+  if (isProbeInconclusive(facts))
     throw new MesoError('OVERLOADED', 'this machine is too short of processes or memory to tell what it can isolate');
   const { isolation, reduced } = chooseIsolation(facts, before);
   if (reduced.length > 0)
     logger.warn(
       {},
-      `this machine isolates tasks less than it could, without ${describeLosses(reduced.map(({ isolator }) => isolator))}; mesoctl doctor says why and what to do`,
+      `this machine isolates tasks less than it could, without ${describeMissingIsolation(reduced.map(({ isolator }) => isolator))}; mesoctl doctor says why and what to do`,
     );
   const all = parseIsolation(asked ?? [AUTO_ISOLATION], isolation);
   if (isRejection(all)) throw new MesoError('ISOLATION_MISSING', all.message, { suggestions: ['mesoctl doctor'] });
@@ -50,11 +50,11 @@ export async function settleIsolation(
 }
 
 /** Whether the probes failed for lack of processes or memory. Such transient results must not decide the isolation. */
-function isShort({ namespaces }: MachineFacts): boolean {
+function isProbeInconclusive({ namespaces }: IsolationProbeResults): boolean {
   return namespaces.size === 0 || [...namespaces.values()].some((errno) => errno === EAGAIN || errno === ENOMEM);
 }
 
-function recallIsolation(directory: string): readonly string[] | undefined {
+function readStoredIsolation(directory: string): readonly string[] | undefined {
   try {
     return readFileSync(join(directory, FILE), 'utf8').trim().split(',');
   } catch (error) {
@@ -64,8 +64,8 @@ function recallIsolation(directory: string): readonly string[] | undefined {
 }
 
 /** Stores the isolators atomically. Call it once they are known to work, before the first task. Throws DISK. */
-export async function rememberIsolation(directory: string, isolation: readonly string[]): Promise<void> {
-  const before = recallIsolation(directory);
+export async function storeIsolation(directory: string, isolation: readonly string[]): Promise<void> {
+  const before = readStoredIsolation(directory);
   if (before?.join() === isolation.join()) return;
   try {
     await writeDurably(join(directory, FILE), `${isolation.join(',')}\n`);

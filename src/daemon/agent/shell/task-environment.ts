@@ -9,7 +9,7 @@ import { SANDBOX_IN_ROOT } from '../../../runtime/containerizer.js';
 import { bringsOwnImage } from '../../../runtime/containerizer-names.js';
 import { hasDockerSemantics, runOptionsOf } from '../../../runtime/docker-semantics/run-options.js';
 import { isVariableName } from '../../../runtime/effective-task.js';
-import { hasMachineNetwork } from '../../../runtime/own-networks.js';
+import { usesHostNetwork } from '../../../runtime/own-networks.js';
 import type { ImageRuntime } from '../../../runtime/provision/images.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { AgentConfig } from '../../config/agent-config.js';
@@ -53,7 +53,7 @@ export function taskEnvironment(options: TaskEnvironmentOptions): Record<string,
   const { executor, framework, task, within } = options;
   return {
     ...common(options),
-    ...(within === undefined ? promised(options) : promisedToMember(options)),
+    ...(within === undefined ? mesosVariables(options) : groupTaskVariables(options)),
     ...ownVariables((executor ?? task).command),
     ...runOptionsOf(options)?.environment,
     ...(within === undefined ? {} : { MESOS_CONTAINER_IP: splitAddress(options.endpoint)?.host ?? '' }),
@@ -71,7 +71,7 @@ function common(options: TaskEnvironmentOptions): Record<string, string> {
   const forAll = { ...forDrivers(options), ...config.executorEnvironmentVariables };
   if (bringsOwnImage((executor ?? task).container)) return executor === undefined ? {} : { ...forAll };
   // With Docker semantics the containerizer takes HOME from the image's user.
-  const home = hasDockerSemantics(options) ? undefined : { HOME: seenSandbox(options) };
+  const home = hasDockerSemantics(options) ? undefined : { HOME: sandboxInContainer(options) };
   return { PATH: DEFAULT_PATH, ...home, ...forAll, ...image?.environment };
 }
 
@@ -83,19 +83,19 @@ function forDrivers({ config, executor, image, machineIp, task }: TaskEnvironmen
   const { container } = executor ?? task;
   const library = image === undefined && !bringsOwnImage(container) ? config.nativeJavaLibrary : undefined;
   return {
-    ...(machineIp === undefined ? {} : { LIBPROCESS_IP: hasMachineNetwork(container) ? machineIp : '0.0.0.0' }),
+    ...(machineIp === undefined ? {} : { LIBPROCESS_IP: usesHostNetwork(container) ? machineIp : '0.0.0.0' }),
     ...(library === undefined ? {} : { MESOS_NATIVE_JAVA_LIBRARY: library, MESOS_NATIVE_LIBRARY: library }),
   };
 }
 
 /** Returns the sandbox path inside the container. */
-function seenSandbox({ executor, image, sandboxDir, task }: TaskEnvironmentOptions): string {
+function sandboxInContainer({ executor, image, sandboxDir, task }: TaskEnvironmentOptions): string {
   return image === undefined && !bringsOwnImage((executor ?? task).container) ? sandboxDir : SANDBOX_IN_ROOT;
 }
 
 /** Returns the MESOS_* variables of a group task, which is not an executor and needs none for finding the agent. */
-function promisedToMember(options: TaskEnvironmentOptions): Record<string, string> {
-  return { MESOS_SANDBOX: seenSandbox(options), MESOS_TASK_ID: options.task.task_id.value };
+function groupTaskVariables(options: TaskEnvironmentOptions): Record<string, string> {
+  return { MESOS_SANDBOX: sandboxInContainer(options), MESOS_TASK_ID: options.task.task_id.value };
 }
 
 function allocationRole(framework: mesos.FrameworkInfo, { resources }: mesos.TaskInfo): string {
@@ -103,10 +103,10 @@ function allocationRole(framework: mesos.FrameworkInfo, { resources }: mesos.Tas
   return role ?? framework.roles?.[0] ?? framework.role ?? '*';
 }
 
-function promised(options: TaskEnvironmentOptions): Record<string, string> {
+function mesosVariables(options: TaskEnvironmentOptions): Record<string, string> {
   const { agentId, config, endpoint, executor, framework, sandboxDir, task, token } = options;
   return {
-    MESOS_SANDBOX: seenSandbox(options),
+    MESOS_SANDBOX: sandboxInContainer(options),
     MESOS_DIRECTORY: sandboxDir,
     MESOS_FRAMEWORK_ID: framework.id?.value ?? '',
     // A command task is its own executor.
@@ -120,7 +120,7 @@ function promised(options: TaskEnvironmentOptions): Record<string, string> {
     MESOS_HTTP_COMMAND_EXECUTOR: '0',
     ...(token === undefined ? {} : { MESOS_EXECUTOR_AUTHENTICATION_TOKEN: token }),
     LIBPROCESS_PORT: '0',
-    ...(isCheckpointed(options) ? promisedToCheckpointed(config) : {}),
+    ...(isCheckpointed(options) ? recoveryVariables(config) : {}),
   };
 }
 
@@ -139,7 +139,7 @@ function shutdownGraceMs({ config, executor, task }: TaskEnvironmentOptions): nu
   return ownGraceMs === undefined ? flagMs : ownGraceMs + EXECUTOR_MARGIN_MS;
 }
 
-function promisedToCheckpointed(config: TaskEnvironmentOptions['config']): Record<string, string> {
+function recoveryVariables(config: TaskEnvironmentOptions['config']): Record<string, string> {
   return {
     MESOS_RECOVERY_TIMEOUT: formatDuration(config.recoveryTimeoutMs),
     MESOS_SUBSCRIPTION_BACKOFF_MAX: formatDuration(config.executorReregistrationTimeoutMs),

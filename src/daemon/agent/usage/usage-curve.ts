@@ -18,7 +18,7 @@ interface Reading extends UseReading {
   readonly at: number;
 }
 
-const MOST_POINTS = 120;
+const MAX_POINTS = 120;
 const FIRST_SPAN_SECS = 2;
 /** Maximum interval between samples, to catch memory peaks within a long span. */
 const LONGEST_PAUSE_SECS = 10;
@@ -38,7 +38,7 @@ export class UsageCurve {
     const isSameSpan = before !== undefined && last !== undefined && reading.at <= before.at + this.#spanSecs;
     if (isSameSpan) this.#readings[this.#readings.length - 1] = joined(last, reading);
     else this.#readings.push(reading);
-    if (this.#readings.length > MOST_POINTS) this.#halve();
+    if (this.#readings.length > MAX_POINTS) this.#halve();
   }
 
   /** Oldest first. */

@@ -8,7 +8,7 @@ import type { AgentView, ContainerView } from '../core/model/view.js';
 import type { Gauges } from '../oversubscription/gauges.js';
 import { UsageCurve, type UsagePoint } from './usage-curve.js';
 
-export interface UsageWatchOptions {
+export interface UsageMonitorOptions {
   readonly clock: Clock;
   readonly gauges: Pick<Gauges, 'readUse'>;
   readonly view: Pick<AgentView, 'frameworks'>;
@@ -16,25 +16,25 @@ export interface UsageWatchOptions {
   readonly usage: Containerizer['usage'];
 }
 
-const TURN_MS = 1_000;
+const TICK_MS = 1_000;
 /** Maximum samples per tick, at about 50 µs each. With more containers, each is sampled less often. */
-const MOST_LOOKS = 100;
+const MAX_SAMPLES_PER_TICK = 100;
 /** Maximum concurrent fallback queries, each of which may scan all host processes. */
-const MOST_ASKED = 3;
-const MOST_ENDED = 200;
+const MAX_FALLBACK_QUERIES = 3;
+const MAX_EXITED = 200;
 
-export class UsageWatch {
+export class UsageMonitor {
   /** Running containers, least recently sampled first. */
   readonly #running = new Map<string, UsageCurve>();
   /** Exited containers, oldest first. */
   readonly #ended = new Map<string, UsageCurve>();
-  readonly #asked = new Set<string>();
+  readonly #querying = new Set<string>();
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(private readonly options: UsageWatchOptions) {}
+  constructor(private readonly options: UsageMonitorOptions) {}
 
   start(): void {
-    this.#timer ??= setInterval(() => this.look(), TURN_MS).unref();
+    this.#timer ??= setInterval(() => this.look(), TICK_MS).unref();
   }
 
   close(): void {
@@ -50,25 +50,25 @@ export class UsageWatch {
     const { clock, gauges, view } = this.options;
     const at = clock.now().unixMs / 1000;
     const programs = programsOf(view);
-    this.#settle(programs);
+    this.#syncContainers(programs);
     for (const [id, curve] of this.#due(at)) {
       const reading = gauges.readUse(programs.get(id) ?? 0, id);
       const isCounted = reading?.memBytes !== undefined;
-      if (!isCounted && this.#asked.size === MOST_ASKED) continue;
+      if (!isCounted && this.#querying.size === MAX_FALLBACK_QUERIES) continue;
       // Move the container to the back of the queue.
       this.#running.delete(id);
       this.#running.set(id, curve);
       if (isCounted) curve.add({ at, ...reading });
-      else void this.#ask(id, curve);
+      else void this.#query(id, curve);
     }
   }
 
-  async #ask(id: string, curve: UsageCurve): Promise<void> {
-    if (this.#asked.has(id)) return;
-    this.#asked.add(id);
+  async #query(id: string, curve: UsageCurve): Promise<void> {
+    if (this.#querying.has(id)) return;
+    this.#querying.add(id);
     // A container that exits meanwhile has no statistics.
     const found = await this.options.usage(id).catch(() => undefined);
-    this.#asked.delete(id);
+    this.#querying.delete(id);
     if (found === undefined) return;
     const { cpus_system_time_secs: systemSecs, cpus_user_time_secs: userSecs, mem_total_bytes: memory } = found;
     // Only limits are reported if the container is exiting or the Docker daemon is unresponsive.
@@ -82,12 +82,12 @@ export class UsageWatch {
     const due: [string, UsageCurve][] = [];
     for (const one of this.#running) {
       if (one[1].isDue(at)) due.push(one);
-      if (due.length === MOST_LOOKS) break;
+      if (due.length === MAX_SAMPLES_PER_TICK) break;
     }
     return due;
   }
 
-  #settle(programs: ReadonlyMap<string, number>): void {
+  #syncContainers(programs: ReadonlyMap<string, number>): void {
     for (const id of programs.keys()) if (!this.#running.has(id)) this.#running.set(id, new UsageCurve());
     for (const [id, curve] of this.#running) {
       if (programs.has(id)) continue;
@@ -95,7 +95,7 @@ export class UsageWatch {
       this.#ended.set(id, curve);
     }
     for (const id of this.#ended.keys()) {
-      if (this.#ended.size <= MOST_ENDED) return;
+      if (this.#ended.size <= MAX_EXITED) return;
       this.#ended.delete(id);
     }
   }

@@ -10,8 +10,8 @@ import { MesoError, messageOf } from '../../../base/error.js';
 import type { Logger } from '../../../base/system/logger.js';
 
 const FILES = 5;
-const MOST_BYTES = 100 * 1024 * 1024;
-const MOST_WAITING_CHARS = 8 * 1024 * 1024;
+const MAX_FILE_BYTES = 100 * 1024 * 1024;
+const MAX_BUFFERED_CHARS = 8 * 1024 * 1024;
 
 export interface AuditFileOptions {
   readonly path: string;
@@ -47,7 +47,7 @@ export class AuditFile {
 
   /** Queues a line, which must not include the newline. */
   add(line: string): void {
-    if (this.#waitingChars > MOST_WAITING_CHARS) {
+    if (this.#waitingChars > MAX_BUFFERED_CHARS) {
       this.#lost++;
       return;
     }
@@ -74,10 +74,10 @@ export class AuditFile {
   }
 
   async #write(lines: readonly string[]): Promise<void> {
-    const { logger, mostBytes = MOST_BYTES, path } = this.#options;
+    const { logger, mostBytes = MAX_FILE_BYTES, path } = this.#options;
     const lost = { time: new Date().toISOString(), event: 'lost', lines: this.#lost };
-    const told = this.#lost === 0 ? lines : [...lines, JSON.stringify(lost)];
-    const text = Buffer.from(`${told.join('\n')}\n`);
+    const output = this.#lost === 0 ? lines : [...lines, JSON.stringify(lost)];
+    const text = Buffer.from(`${output.join('\n')}\n`);
     try {
       if (this.#bytes > 0 && this.#bytes + text.length > mostBytes) await this.#rotate();
       await appendFile(path, text, { mode: 0o600 });

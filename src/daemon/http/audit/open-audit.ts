@@ -6,7 +6,7 @@ import { Auditor } from '../../../http/audit/auditor.js';
 import type { DaemonConfig } from '../../config/daemon-config.js';
 import { AuditFile } from './audit-file.js';
 
-export interface OpenAudit {
+export interface AuditLogHandle {
   readonly auditor: Auditor;
   close(): Promise<void>;
 }
@@ -15,22 +15,22 @@ export interface OpenAudit {
 export async function openAudit({
   config: { auditLog, workDir },
   isSecured,
-  ...surroundings
+  ...deps
 }: {
   readonly config: Pick<DaemonConfig, 'auditLog' | 'workDir'>;
   readonly isSecured: boolean;
   readonly clock: Clock;
   readonly logger: Logger;
   member(): string | undefined;
-}): Promise<OpenAudit | undefined> {
-  const path = auditLog ?? (isSecured ? usualAuditLog(workDir) : 'none');
+}): Promise<AuditLogHandle | undefined> {
+  const path = auditLog ?? (isSecured ? defaultAuditLogPath(workDir) : 'none');
   if (path === 'none') return undefined;
-  const file = await AuditFile.open({ path, logger: surroundings.logger });
-  const auditor = new Auditor({ ...surroundings, write: (line) => file.add(line) });
+  const file = await AuditFile.open({ path, logger: deps.logger });
+  const auditor = new Auditor({ ...deps, write: (line) => file.add(line) });
   return { auditor, close: () => file.close() };
 }
 
 /** Returns the audit log path of a secured daemon without --audit-log. */
-export function usualAuditLog(workDir: string): string {
+export function defaultAuditLogPath(workDir: string): string {
   return join(workDir, 'audit.log');
 }

@@ -3,7 +3,7 @@
 /** Longer headers are rejected without parsing. */
 export const MAX_AUTHORIZATION_CHARS = 8 * 1024;
 
-export type Shown =
+export type ParsedAuthorization =
   | { readonly scheme: 'basic'; readonly principal: string; readonly secret: string }
   | { readonly scheme: 'bearer'; readonly token: string };
 
@@ -11,7 +11,7 @@ export type Shown =
  * Returns undefined for a malformed header or unknown scheme. Unlike Mesos, it accepts schemes in any case and secrets
  * with colons.
  */
-export function parseAuthorization(header: string): Shown | undefined {
+export function parseAuthorization(header: string): ParsedAuthorization | undefined {
   if (header.length > MAX_AUTHORIZATION_CHARS) return undefined;
   const [, scheme = '', rest = ''] = /^([A-Za-z]+)[ =] *(\S+)\s*$/.exec(header) ?? [];
   switch (scheme.toLowerCase()) {
@@ -26,7 +26,7 @@ export function parseAuthorization(header: string): Shown | undefined {
   }
 }
 
-function parseBasic(encoded: string): Shown | undefined {
+function parseBasic(encoded: string): ParsedAuthorization | undefined {
   if (!/^[A-Za-z0-9+/]+={0,2}$/.test(encoded)) return undefined;
   const pair = Buffer.from(encoded, 'base64').toString('utf8');
   const colon = pair.indexOf(':');

@@ -8,18 +8,18 @@ import { statSync } from 'node:fs';
 import { MesoError } from '../../../base/error.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import { withoutFileComments } from '../../../base/text/split-list.js';
-import { type CramAnswer, cramKeysOf } from '../../../security/tokens/cram-md5.js';
-import { digestOf, isSecretOf } from '../../../security/tokens/tokens.js';
+import { type CramResponse, cramKeysOf } from '../../../security/tokens/cram-md5.js';
+import { digestOf, secretMatchesDigest } from '../../../security/tokens/tokens.js';
 import * as mesos from '../../../wire/gen/mesos.js';
-import { decodeJsonValue, parseWrittenJsonText } from '../../../wire/json.js';
-import { readGiven } from '../../config/given-file.js';
+import { decodeJsonValue, parseHandwrittenJsonText } from '../../../wire/json.js';
+import { readFlagFile } from '../../config/given-file.js';
 
 interface Credential {
   readonly principal: string;
   readonly secret: string;
 }
 
-const OF_NOBODY = cramKeysOf('');
+const DUMMY_CRAM_KEYS = cramKeysOf('');
 
 export class Credentials {
   readonly #digests = new Map<string, Uint8Array>();
@@ -34,28 +34,28 @@ export class Credentials {
   }
 
   has(principal: string, secret: string): boolean {
-    return isSecretOf(secret, this.#digests.get(principal));
+    return secretMatchesDigest(secret, this.#digests.get(principal));
   }
 
   lists(principal: string): boolean {
     return this.#digests.has(principal);
   }
 
-  gave(answer: CramAnswer): boolean {
+  verifiesCramResponse(answer: CramResponse): boolean {
     const keys = this.#cramKeys.get(answer.principal);
-    return answer.isOf(keys ?? OF_NOBODY) && keys !== undefined;
+    return answer.matchesAnyKey(keys ?? DUMMY_CRAM_KEYS) && keys !== undefined;
   }
 }
 
-export interface ReadCredentials {
+export interface LoadedCredentials {
   readonly credentials: Credentials;
   /** A warning if other users can access the file. */
   readonly doubt: string | undefined;
 }
 
 /** Reads a credentials file. Throws BAD_INPUT, naming `flag`, if it is unreadable or invalid. */
-export function readCredentials(path: string, flag: string): ReadCredentials {
-  const found = parseCredentials(readGiven(flag, path));
+export function readCredentials(path: string, flag: string): LoadedCredentials {
+  const found = parseCredentials(readFlagFile(flag, path));
   if (isRejection(found)) throw new MesoError('BAD_INPUT', `${flag} ${path}: ${found.message}`, { details: { path } });
   const isOpen = (statSync(path).mode & 0o007) !== 0;
   return {
@@ -75,7 +75,7 @@ export function parseCredentials(text: string): readonly Credential[] | Rejectio
 }
 
 function parseJson(text: string): readonly Credential[] | Rejection {
-  const value = parseWrittenJsonText(text);
+  const value = parseHandwrittenJsonText(text);
   // The parser's error quotes the input, which may contain a secret.
   if (isRejection(value)) return reject('malformed', 'it is not valid JSON');
   const message = decodeJsonValue(mesos.Credentials, value);

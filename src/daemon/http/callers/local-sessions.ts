@@ -3,13 +3,13 @@
  * They are valid only at this daemon and are lost when it exits.
  */
 import type { Caller } from '../../../security/caller.js';
-import { createSecret, digestKeyOf, isSecretOf } from '../../../security/tokens/tokens.js';
+import { createSecret, digestKeyOf, secretMatchesDigest } from '../../../security/tokens/tokens.js';
 
-const LIFE_MS = 12 * 3_600_000;
+const SESSION_TTL_MS = 12 * 3_600_000;
 /** Above this number of sessions, the oldest is evicted. */
-const MOST = 1_000;
+const MAX_SESSIONS = 1_000;
 
-interface Kept {
+interface StoredSession {
   readonly caller: Caller;
   readonly keyDigest: Uint8Array;
   readonly expiresAtMs: number;
@@ -17,14 +17,14 @@ interface Kept {
 
 export class LocalSessions {
   /** Sessions keyed by the digest of their secret, oldest first. */
-  readonly #kept = new Map<string, Kept>();
+  readonly #sessions = new Map<string, StoredSession>();
 
   open(caller: Caller, nowMs: number): { readonly secret: string; readonly key: string; readonly expiresAtMs: number } {
-    const [oldest] = this.#kept.keys();
-    if (this.#kept.size >= MOST && oldest !== undefined) this.#kept.delete(oldest);
+    const [oldest] = this.#sessions.keys();
+    if (this.#sessions.size >= MAX_SESSIONS && oldest !== undefined) this.#sessions.delete(oldest);
     const [secret, key] = [createSecret(), createSecret()];
-    const expiresAtMs = nowMs + LIFE_MS;
-    this.#kept.set(digestKeyOf(secret.secret), {
+    const expiresAtMs = nowMs + SESSION_TTL_MS;
+    this.#sessions.set(digestKeyOf(secret.secret), {
       caller: { ...caller, expiresAtMs },
       keyDigest: key.digest,
       expiresAtMs,
@@ -33,11 +33,11 @@ export class LocalSessions {
   }
 
   find(secret: string, key: string, nowMs: number): Caller | undefined {
-    const kept = this.#kept.get(digestKeyOf(secret));
-    return kept !== undefined && kept.expiresAtMs > nowMs && isSecretOf(key, kept.keyDigest) ? kept.caller : undefined;
+    const session = this.#sessions.get(digestKeyOf(secret));
+    return session !== undefined && session.expiresAtMs > nowMs && secretMatchesDigest(key, session.keyDigest) ? session.caller : undefined;
   }
 
   close(secret: string): void {
-    this.#kept.delete(digestKeyOf(secret));
+    this.#sessions.delete(digestKeyOf(secret));
   }
 }

@@ -7,38 +7,38 @@ import type { Caller } from '../../../security/caller.js';
 import { createSecret, digestKeyOf } from '../../../security/tokens/tokens.js';
 
 /** More than human users need. Above this limit, the oldest token is evicted. */
-const MOST_PASSES = 10_000;
+const MAX_TOKENS = 10_000;
 
-interface Pass {
+interface OneTimeToken {
   readonly caller: Caller;
   readonly expiresAtMs: number;
 }
 
-export class Passes {
+export class OneTimeTokens {
   readonly #lifeMs: number;
   /** Tokens keyed by digest, oldest first. */
-  readonly #passes = new Map<string, Pass>();
+  readonly #tokens = new Map<string, OneTimeToken>();
 
   constructor(lifeMs: number) {
     this.#lifeMs = lifeMs;
   }
 
   create(caller: Caller, nowMs: number): { readonly text: string; readonly expiresAtMs: number } {
-    for (const [digest, { expiresAtMs }] of this.#passes) {
-      if (expiresAtMs > nowMs && this.#passes.size < MOST_PASSES) break;
-      this.#passes.delete(digest);
+    for (const [digest, { expiresAtMs }] of this.#tokens) {
+      if (expiresAtMs > nowMs && this.#tokens.size < MAX_TOKENS) break;
+      this.#tokens.delete(digest);
     }
     const { secret: text } = createSecret();
     const expiresAtMs = nowMs + this.#lifeMs;
-    this.#passes.set(digestKeyOf(text), { caller, expiresAtMs });
+    this.#tokens.set(digestKeyOf(text), { caller, expiresAtMs });
     return { text, expiresAtMs };
   }
 
   /** Redeems a token and returns its caller. Returns undefined if it is unknown, expired or already used. */
   take(text: string, nowMs: number): Caller | undefined {
     const digest = digestKeyOf(text);
-    const pass = this.#passes.get(digest);
-    this.#passes.delete(digest);
-    return pass !== undefined && pass.expiresAtMs > nowMs ? pass.caller : undefined;
+    const token = this.#tokens.get(digest);
+    this.#tokens.delete(digest);
+    return token !== undefined && token.expiresAtMs > nowMs ? token.caller : undefined;
   }
 }

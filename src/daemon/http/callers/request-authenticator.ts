@@ -9,15 +9,15 @@ import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import type { Clock } from '../../../base/clock.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import type { Realm } from '../../../http/access.js';
-import { type Asking, type Authenticator, type Proven, Unproven } from '../../../http/authenticator.js';
-import { type Guesses, WAIT_SECONDS } from '../../../http/guesses.js';
-import { peerOf } from '../../../net/peer.js';
-import { type Caller, NOBODY, type Proof } from '../../../security/caller.js';
-import { parseAuthorization, type Shown } from './authorization.js';
+import { type RequestCredentials, type Authenticator, type AuthenticationOutcome, AuthenticationFailure } from '../../../http/authenticator.js';
+import { type LoginRateLimiter, LOGIN_RETRY_AFTER_SECONDS } from '../../../http/guesses.js';
+import { verifiedPeerOf } from '../../../net/peer.js';
+import { type Caller, ANONYMOUS_CALLER, type AuthenticationMethod } from '../../../security/caller.js';
+import { parseAuthorization, type ParsedAuthorization } from './authorization.js';
 import type { Credentials } from './credentials.js';
-import { lentAt } from './tunnel-callers.js';
+import { tunnelCredentialsOf } from './tunnel-callers.js';
 
-export type AskedRealm = Exclude<Realm, 'open'>;
+export type AuthenticatedRealm = Exclude<Realm, 'open'>;
 
 /**
  * How a realm treats credentials:
@@ -28,7 +28,7 @@ export type AskedRealm = Exclude<Realm, 'open'>;
 export type RealmMode = 'demanded' | 'counted' | 'ignored';
 
 /** Verifies one kind of token. Returns undefined if the token is of another kind. */
-export type TokenReader = (
+export type TokenVerifier = (
   token: string,
   nowMs: number,
 ) => Caller | Rejection | undefined | Promise<Caller | Rejection | undefined>;
@@ -36,23 +36,23 @@ export type TokenReader = (
 export interface RequestAuthenticatorOptions {
   readonly daemon: 'master' | 'agent';
   readonly clock: Clock;
-  modeOf(realm: AskedRealm): RealmMode;
+  modeOf(realm: AuthenticatedRealm): RealmMode;
   readonly credentials?: Credentials | undefined;
-  readonly guesses: Guesses;
+  readonly guesses: LoginRateLimiter;
   /** Token verifiers, tried in order. */
-  readonly tokens?: readonly TokenReader[] | undefined;
+  readonly tokens?: readonly TokenVerifier[] | undefined;
   /** Authenticates web UI requests. */
-  readonly browsers?: BrowserReader | undefined;
+  readonly browsers?: BrowserAuthenticator | undefined;
 }
 
-export interface BrowserReader {
+export interface BrowserAuthenticator {
   /** Verifies the request's session. Returns undefined if it has none. */
   session(request: Pick<IncomingMessage, 'headers'>, nowMs: number): Caller | Rejection | undefined;
   /** Redeems a one-time token from the URL, for requests that cannot carry headers. */
   pass(text: string, nowMs: number): Caller | undefined;
 }
 
-const NAMES: Readonly<Record<AskedRealm, string>> = {
+const NAMES: Readonly<Record<AuthenticatedRealm, string>> = {
   readonly: 'readonly',
   readwrite: 'readwrite',
   extension: 'readwrite',
@@ -63,11 +63,11 @@ const NAMES: Readonly<Record<AskedRealm, string>> = {
 };
 
 /** Authentication methods accepted for agents. Accounts are only for users and frameworks. */
-const OF_AGENTS: ReadonlySet<Proof> = new Set<Proof>(['certificate', 'credentials']);
+const AGENT_AUTH_METHODS: ReadonlySet<AuthenticationMethod> = new Set<AuthenticationMethod>(['certificate', 'credentials']);
 
 /** The message matches that of Mesos. */
 export const UNAUTHORIZED = reject('unauthenticated', '401 Unauthorized.');
-const TOO_MANY = reject('too-many', `Too many wrong secrets: wait ${WAIT_SECONDS} s`);
+const TOO_MANY = reject('too-many', `Too many wrong secrets: wait ${LOGIN_RETRY_AFTER_SECONDS} s`);
 
 export class RequestAuthenticator implements Authenticator {
   readonly #options: RequestAuthenticatorOptions;
@@ -76,12 +76,12 @@ export class RequestAuthenticator implements Authenticator {
     this.#options = options;
   }
 
-  authenticate(asking: Asking, realm: AskedRealm): Proven | Promise<Proven> {
-    return this.#decide(asking.request.headers, realm, () => this.#find(asking, realm));
+  authenticate(incoming: RequestCredentials, realm: AuthenticatedRealm): AuthenticationOutcome | Promise<AuthenticationOutcome> {
+    return this.#decide(incoming.request.headers, realm, () => this.#find(incoming, realm));
   }
 
   /** Authenticates a request that another process received, by its Authorization header alone. */
-  authenticateHeader(authorization: string | undefined, remoteIp: string, realm: AskedRealm): Proven | Promise<Proven> {
+  authenticateHeader(authorization: string | undefined, remoteIp: string, realm: AuthenticatedRealm): AuthenticationOutcome | Promise<AuthenticationOutcome> {
     const nowMs = this.#options.clock.now().unixMs;
     return this.#decide({}, realm, () =>
       authorization ? this.#readHeader(authorization, remoteIp, nowMs) : undefined,
@@ -90,66 +90,66 @@ export class RequestAuthenticator implements Authenticator {
 
   #decide(
     headers: IncomingHttpHeaders,
-    realm: AskedRealm,
-    find: () => ReturnType<TokenReader>,
-  ): Proven | Promise<Proven> {
+    realm: AuthenticatedRealm,
+    find: () => ReturnType<TokenVerifier>,
+  ): AuthenticationOutcome | Promise<AuthenticationOutcome> {
     const mode = this.#options.modeOf(realm);
-    if (mode === 'ignored') return NOBODY;
+    if (mode === 'ignored') return ANONYMOUS_CALLER;
     const found = find();
-    const settle = (result: Caller | Rejection | undefined): Proven => {
+    const finish = (result: Caller | Rejection | undefined): AuthenticationOutcome => {
       const wrong = isRejection(result) ? result : undefined;
       const caller = isRejection(result) ? undefined : result;
-      if (caller !== undefined && (realm !== 'agents' || OF_AGENTS.has(caller.proof))) return caller;
+      if (caller !== undefined && (realm !== 'agents' || AGENT_AUTH_METHODS.has(caller.proof))) return caller;
       // A rate-limited client is rejected instead of continuing anonymously.
-      if (mode === 'counted' && wrong !== TOO_MANY && wrong?.code !== 'unavailable') return NOBODY;
+      if (mode === 'counted' && wrong !== TOO_MANY && wrong?.code !== 'unavailable') return ANONYMOUS_CALLER;
       return this.#refuse(headers, realm, wrong);
     };
-    return found instanceof Promise ? found.then(settle) : settle(found);
+    return found instanceof Promise ? found.then(finish) : finish(found);
   }
 
-  #find(asking: Asking, realm: AskedRealm): Caller | Rejection | undefined | Promise<Caller | Rejection | undefined> {
-    if (realm === 'agents' && peerOf(asking.request.socket)?.role === 'agent') return { proof: 'certificate' };
+  #find(incoming: RequestCredentials, realm: AuthenticatedRealm): Caller | Rejection | undefined | Promise<Caller | Rejection | undefined> {
+    if (realm === 'agents' && verifiedPeerOf(incoming.request.socket)?.role === 'agent') return { proof: 'certificate' };
     const { browsers, clock } = this.#options;
     const nowMs = clock.now().unixMs;
-    const lent = lentAt(asking.request.socket);
+    const tunnel = tunnelCredentialsOf(incoming.request.socket);
     // The ticket is not checked again, because the tunnel may outlive it.
-    if (lent?.caller.proof === 'ticket') return lent.caller;
-    const authorization = lent?.authorization ?? asking.request.headers.authorization;
-    if (authorization !== undefined) return this.#readHeader(authorization, asking.remoteIp, nowMs);
-    const pass = asking.query.get('pass');
+    if (tunnel?.caller.proof === 'ticket') return tunnel.caller;
+    const authorization = tunnel?.authorization ?? incoming.request.headers.authorization;
+    if (authorization !== undefined) return this.#readHeader(authorization, incoming.remoteIp, nowMs);
+    const pass = incoming.query.get('pass');
     if (pass !== null) return browsers?.pass(pass, nowMs);
-    return browsers?.session(asking.request, nowMs);
+    return browsers?.session(incoming.request, nowMs);
   }
 
-  #readHeader(authorization: string, remoteIp: string, nowMs: number): ReturnType<TokenReader> {
-    const shown = parseAuthorization(authorization);
-    if (shown === undefined) return undefined;
-    return shown.scheme === 'bearer' ? this.#readToken(shown.token, nowMs) : this.#checkPair(shown, remoteIp, nowMs);
+  #readHeader(authorization: string, remoteIp: string, nowMs: number): ReturnType<TokenVerifier> {
+    const presented = parseAuthorization(authorization);
+    if (presented === undefined) return undefined;
+    return presented.scheme === 'bearer' ? this.#readToken(presented.token, nowMs) : this.#checkPair(presented, remoteIp, nowMs);
   }
 
-  #readToken(token: string, nowMs: number): ReturnType<TokenReader> {
-    return readInTurn(this.#options.tokens ?? [], token, nowMs);
+  #readToken(token: string, nowMs: number): ReturnType<TokenVerifier> {
+    return verifyTokenWithAny(this.#options.tokens ?? [], token, nowMs);
   }
 
   /**
    * Verifies Basic credentials. The secret may be an access token of the named user, which is how frameworks log in.
    */
   #checkPair(
-    shown: Extract<Shown, { scheme: 'basic' }>,
+    presented: Extract<ParsedAuthorization, { scheme: 'basic' }>,
     remoteIp: string,
     nowMs: number,
   ): Caller | Rejection | undefined | Promise<Caller | Rejection | undefined> {
-    const { principal, secret } = shown;
+    const { principal, secret } = presented;
     const byToken = this.#readToken(secret, nowMs);
-    const settle = (found: Caller | Rejection | undefined): Caller | Rejection | undefined => {
-      if (found === undefined) return this.#checkSecret(shown, remoteIp, nowMs);
+    const finish = (found: Caller | Rejection | undefined): Caller | Rejection | undefined => {
+      if (found === undefined) return this.#checkSecret(presented, remoteIp, nowMs);
       return isRejection(found) || found.principal === principal ? found : undefined;
     };
-    return byToken instanceof Promise ? byToken.then(settle) : settle(byToken);
+    return byToken instanceof Promise ? byToken.then(finish) : finish(byToken);
   }
 
   #checkSecret(
-    { principal, secret }: Extract<Shown, { scheme: 'basic' }>,
+    { principal, secret }: Extract<ParsedAuthorization, { scheme: 'basic' }>,
     remoteIp: string,
     nowMs: number,
   ): Caller | Rejection | undefined {
@@ -158,13 +158,13 @@ export class RequestAuthenticator implements Authenticator {
     if (credentials === undefined || (principal === '' && secret === '')) return undefined;
     if (!guesses.admits(principal, remoteIp, nowMs)) return TOO_MANY;
     if (!credentials.has(principal, secret)) return undefined;
-    guesses.forgive(principal, remoteIp);
+    guesses.recordSuccess(principal, remoteIp);
     return { proof: 'credentials', principal };
   }
 
-  #refuse(headers: IncomingHttpHeaders, realm: AskedRealm, wrong: Rejection | undefined): Unproven {
-    if (wrong === TOO_MANY) return new Unproven(TOO_MANY, { 'Retry-After': String(WAIT_SECONDS) });
-    if (wrong?.code === 'unavailable') return new Unproven(wrong, {});
+  #refuse(headers: IncomingHttpHeaders, realm: AuthenticatedRealm, wrong: Rejection | undefined): AuthenticationFailure {
+    if (wrong === TOO_MANY) return new AuthenticationFailure(TOO_MANY, { 'Retry-After': String(LOGIN_RETRY_AFTER_SECONDS) });
+    if (wrong?.code === 'unavailable') return new AuthenticationFailure(wrong, {});
     const name = `mesos-${this.#options.daemon}-${NAMES[realm]}`;
     const bearer =
       wrong === undefined
@@ -179,20 +179,20 @@ export class RequestAuthenticator implements Authenticator {
       headers.upgrade === 'websocket';
     const takesBoth = wrong !== undefined || realm === 'executor';
     const challenges = isScript ? [bearer] : takesBoth ? [basic, bearer] : [basic];
-    return new Unproven(UNAUTHORIZED, { 'WWW-Authenticate': challenges.join(', ') });
+    return new AuthenticationFailure(UNAUTHORIZED, { 'WWW-Authenticate': challenges.join(', ') });
   }
 }
 
 /** Returns the result of the first verifier that recognizes the token's kind. */
-export function readInTurn(
-  readers: readonly TokenReader[],
+export function verifyTokenWithAny(
+  readers: readonly TokenVerifier[],
   token: string,
   nowMs: number,
   from = 0,
-): ReturnType<TokenReader> {
+): ReturnType<TokenVerifier> {
   const found = readers[from]?.(token, nowMs);
-  const goOn = () => (from < readers.length ? readInTurn(readers, token, nowMs, from + 1) : undefined);
-  return found instanceof Promise ? found.then((result) => result ?? goOn()) : (found ?? goOn());
+  const tryNext = () => (from < readers.length ? verifyTokenWithAny(readers, token, nowMs, from + 1) : undefined);
+  return found instanceof Promise ? found.then((result) => result ?? tryNext()) : (found ?? tryNext());
 }
 
 function quotable(text: string): string {

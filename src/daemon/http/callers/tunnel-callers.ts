@@ -4,19 +4,19 @@
 import type { Socket } from 'node:net';
 import type { Caller } from '../../../security/caller.js';
 
-export interface Lent {
+export interface TunnelCredentials {
   readonly caller: Caller;
   /** The Authorization header that opened the tunnel. It is verified for each request, so revocation takes effect. */
   readonly authorization: string | undefined;
 }
 
-const tunnels = new WeakMap<Socket, Lent>();
+const tunnels = new WeakMap<Socket, TunnelCredentials>();
 
-export function lend(socket: Socket, lent: Lent): void {
-  tunnels.set(socket, lent);
+export function setTunnelCredentials(socket: Socket, credentials: TunnelCredentials): void {
+  tunnels.set(socket, credentials);
 }
 
 /** Returns the credentials that opened the tunnel, or undefined if the socket is not a tunnel. */
-export function lentAt(socket: Socket): Lent | undefined {
+export function tunnelCredentialsOf(socket: Socket): TunnelCredentials | undefined {
   return tunnels.get(socket);
 }

@@ -8,19 +8,19 @@
  */
 import type { Socket } from 'node:net';
 import { isRejection } from '../../../base/rejection.js';
-import { authorityOfPeer, certificateOf, peerOf } from '../../../net/peer.js';
+import { peerCaFingerprint, certificateOf, verifiedPeerOf } from '../../../net/peer.js';
 import { decodeProtobuf, encodeProtobuf } from '../../../wire/codec.js';
 import { LinkRecord } from '../../../wire/gen/mesoctl-link.js';
 import type { LinkPeer } from '../link-acceptor.js';
 import type { LinkCloseReason } from '../link-protocol.js';
-import type { Passage } from '../passed-line.js';
+import type { LinkDirection } from '../passed-line.js';
 import { RecordConnection } from '../record-connection.js';
-import type { RelayParts } from './relay-parts.js';
+import type { RelayDeps } from './relay-parts.js';
 
 /** The first byte of a `LinkRecord` that holds a Hello: field 1, length-delimited. */
 const HELLO_TAG = 0x0a;
 
-export type HeldState =
+export type RelayConnectionState =
   | 'new'
   /** The previous link has closed. Its frames may still arrive before the next Hello. */
   | 'between'
@@ -33,59 +33,59 @@ export type HeldState =
   | 'own'
   | 'carried';
 
-export interface Holder {
-  readonly parts: RelayParts;
+export interface RelayConnectionOwner {
+  readonly parts: RelayDeps;
   /** Returns the current heartbeat interval. */
   beatMs(): number;
   /** Called after a Hello, when the state is `waiting` or `watching`. */
-  onHello(link: HeldLink): void;
+  onHello(link: RelayConnection): void;
   /** Called after a record was forwarded over the trunk. */
-  onCarried(link: HeldLink): void;
-  onClosed(link: HeldLink, reason: LinkCloseReason, detail: string): void;
+  onCarried(link: RelayConnection): void;
+  onClosed(link: RelayConnection, reason: LinkCloseReason, detail: string): void;
 }
 
-/** Its `Passage` methods send to the agent. */
-export class HeldLink implements Passage {
+/** Its `LinkDirection` methods send to the agent. */
+export class RelayConnection implements LinkDirection {
   readonly peer: LinkPeer;
   readonly connection: RecordConnection;
-  readonly #holder: Holder;
+  readonly #owner: RelayConnectionOwner;
   readonly #socket: Socket;
-  #state: HeldState = 'new';
+  #state: RelayConnectionState = 'new';
   #hello: Uint8Array | undefined;
-  #toLeader: Passage | undefined;
+  #toLeader: LinkDirection | undefined;
   #takesLargeRecords = false;
   /** Heartbeat interval announced to the agent. Undefined while this relay sends no heartbeats. */
-  #beatMs: number | undefined;
+  #heartbeatMs: number | undefined;
   #lastSentMs: number;
   #helloDueMs: number;
 
-  constructor(holder: Holder, peer: LinkPeer, { head, socket }: { readonly socket: Socket; readonly head: Buffer }) {
-    const { clock, limits } = holder.parts;
+  constructor(owner: RelayConnectionOwner, peer: LinkPeer, { head, socket }: { readonly socket: Socket; readonly head: Buffer }) {
+    const { clock, limits } = owner.parts;
     this.peer = peer;
-    this.#holder = holder;
+    this.#owner = owner;
     this.#socket = socket;
     this.#lastSentMs = clock.now().monotonicMs;
     this.#helloDueMs = this.#lastSentMs + limits.helloTimeoutMs;
     this.connection = new RecordConnection({ socket, head, limits, clock, observer: this });
   }
 
-  get state(): HeldState {
+  get state(): RelayConnectionState {
     return this.#state;
   }
 
   /** Fingerprint of the CA that signed the agent's certificate. Undefined if this master no longer trusts that CA. */
   get authority(): string | undefined {
-    return authorityOfPeer(this.#socket);
+    return peerCaFingerprint(this.#socket);
   }
 
   /** Starts a link by forwarding the pending Hello to the leader, or to a local acceptor that will reject it. */
-  begin(state: 'own' | 'carried', open: (toAgent: Passage) => Passage): void {
+  begin(state: 'own' | 'carried', open: (toAgent: LinkDirection) => LinkDirection): void {
     const hello = this.#hello;
     if (hello === undefined) return;
     if (!this.#takesLargeRecords) this.connection.admitLargeRecords();
     this.#takesLargeRecords = true;
-    if (state === 'own') this.#beatMs = undefined;
-    else this.promise();
+    if (state === 'own') this.#heartbeatMs = undefined;
+    else this.startHeartbeats();
     if (this.connection.isClosed) return;
     this.#hello = undefined;
     this.#state = state;
@@ -94,8 +94,8 @@ export class HeldLink implements Passage {
   }
 
   /** Starts heartbeats, so that the agent can detect a failure of this master. */
-  promise(): void {
-    if (this.#beatMs === undefined) this.#beat();
+  startHeartbeats(): void {
+    if (this.#heartbeatMs === undefined) this.#sendHeartbeat();
   }
 
   send(record: LinkRecord): void {
@@ -103,7 +103,7 @@ export class HeldLink implements Passage {
   }
 
   pass(payload: Uint8Array): void {
-    if (this.#beatMs !== undefined) this.#lastSentMs = this.#holder.parts.clock.now().monotonicMs;
+    if (this.#heartbeatMs !== undefined) this.#lastSentMs = this.#owner.parts.clock.now().monotonicMs;
     this.connection.pass(payload);
   }
 
@@ -113,23 +113,23 @@ export class HeldLink implements Passage {
       this.connection.close(reason, detail);
       return;
     }
-    const { clock, limits, times } = this.#holder.parts;
+    const { clock, limits, times } = this.#owner.parts;
     this.#state = 'between';
     // Allow extra time, because all agents respond together and some have a backlog ahead of their Hello.
     this.#helloDueMs = clock.now().monotonicMs + limits.helloTimeoutMs + times.longestBeatMs;
-    this.#beat(detail);
+    this.#sendHeartbeat(detail);
   }
 
   sweep(nowMs: number): void {
     const awaitsHello = this.#state === 'new' || this.#state === 'between';
     if (awaitsHello && nowMs > this.#helloDueMs) this.connection.close('handshake-timeout', 'no Hello came');
-    else if (this.#beatMs !== undefined && nowMs - this.#lastSentMs >= this.#beatMs) this.#beat();
+    else if (this.#heartbeatMs !== undefined && nowMs - this.#lastSentMs >= this.#heartbeatMs) this.#sendHeartbeat();
   }
 
   onPayload(payload: Buffer): void {
     if (this.#toLeader !== undefined) {
       this.#toLeader.pass(payload);
-      if (this.#state === 'carried') this.#holder.onCarried(this);
+      if (this.#state === 'carried') this.#owner.onCarried(this);
     } else if (this.#state === 'waiting') this.connection.close('protocol', 'nothing may follow Hello before Welcome');
     else if (this.#state !== 'between' || payload[0] === HELLO_TAG) this.#onHello(payload);
   }
@@ -137,34 +137,34 @@ export class HeldLink implements Passage {
   onClosed(reason: LinkCloseReason, detail: string): void {
     this.#toLeader?.end(reason, detail);
     this.#toLeader = undefined;
-    this.#holder.onClosed(this, reason, detail);
+    this.#owner.onClosed(this, reason, detail);
   }
 
   #onHello(payload: Buffer): void {
-    const isSmall = payload.length <= this.#holder.parts.limits.maxHelloBytes;
+    const isSmall = payload.length <= this.#owner.parts.limits.maxHelloBytes;
     const record = isSmall ? decodeProtobuf(LinkRecord, payload) : undefined;
     const hello = isRejection(record) ? undefined : record?.hello;
     if (hello === undefined) this.connection.close('protocol', 'the first record must be Hello');
     else if (hello.watch === true && this.#state !== 'new')
       this.connection.close('protocol', 'it is too late to watch');
-    else if (this.#state !== 'new' && !this.#isStillKnown())
+    else if (this.#state !== 'new' && !this.#isCertificateValid())
       this.connection.close('closed', 'its certificate counts no more');
     else {
       this.#state = hello.watch === true ? 'watching' : 'waiting';
       this.#hello = hello.watch === true ? undefined : Buffer.from(payload);
-      this.#holder.onHello(this);
+      this.#owner.onHello(this);
     }
   }
 
   /** Whether the agent's certificate is still valid. Each new link is checked like a new connection. */
-  #isStillKnown(): boolean {
+  #isCertificateValid(): boolean {
     if (this.peer.nodeId === undefined) return true;
     const validToMs = Date.parse(certificateOf(this.#socket)?.validTo ?? '');
-    return this.#holder.parts.clock.now().unixMs <= validToMs && peerOf(this.#socket) !== undefined;
+    return this.#owner.parts.clock.now().unixMs <= validToMs && verifiedPeerOf(this.#socket) !== undefined;
   }
 
-  #beat(anew?: string): void {
-    this.#beatMs = this.#holder.beatMs();
-    this.send({ held: { silence_ms: Math.round(this.#beatMs + this.#holder.parts.times.graceMs), anew } });
+  #sendHeartbeat(anew?: string): void {
+    this.#heartbeatMs = this.#owner.beatMs();
+    this.send({ held: { silence_ms: Math.round(this.#heartbeatMs + this.#owner.parts.times.graceMs), anew } });
   }
 }

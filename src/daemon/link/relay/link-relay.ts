@@ -7,19 +7,19 @@
  */
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
-import type { UpgradeHandler, UpgradeRefusal } from '../../../http/server.js';
+import type { UpgradeHandler, UpgradeRejection } from '../../../http/server.js';
 import type { Caller } from '../../../security/caller.js';
 import { type LinkPeer, linkPeerOf } from '../link-acceptor.js';
-import { HOLD_HEADER, isForLinkPath, LINK_UPGRADE_PROTOCOL, switchingTo } from '../link-protocol.js';
-import { Reminder } from '../reminder.js';
-import { HeldLink, type HeldState, type Holder } from './held-link.js';
-import type { RelayParts } from './relay-parts.js';
-import { beatMsFor } from './relay-times.js';
+import { RELAY_HEADER, isForLinkPath, LINK_UPGRADE_PROTOCOL, switchingProtocolsResponse } from '../link-protocol.js';
+import { LogRateLimiter } from '../reminder.js';
+import { RelayConnection, type RelayConnectionState, type RelayConnectionOwner } from './held-link.js';
+import type { RelayDeps } from './relay-parts.js';
+import { heartbeatIntervalFor } from './relay-times.js';
 import { TrunkAcceptor } from './trunk-acceptor.js';
 import { TrunkDialer } from './trunk-dialer.js';
 
 /** Maximum number of Hellos forwarded per event-loop tick. */
-const HELLOS_AT_ONCE = 500;
+const MAX_HELLOS_PER_TICK = 500;
 /** How often waiting Hellos are retried while a new leader gets ready. */
 const READY_POLL_MS = 10;
 
@@ -30,7 +30,7 @@ export interface RelayCounts {
   readonly byStandby: ReadonlyMap<string, number>;
 }
 
-const COUNTED_AS: Readonly<Record<HeldState, keyof RelayCounts['held']>> = {
+const COUNTED_AS: Readonly<Record<RelayConnectionState, keyof RelayCounts['held']>> = {
   new: 'waiting',
   between: 'waiting',
   waiting: 'waiting',
@@ -40,31 +40,31 @@ const COUNTED_AS: Readonly<Record<HeldState, keyof RelayCounts['held']>> = {
 };
 
 export class LinkRelay {
-  readonly #parts: RelayParts;
-  readonly #holder: Holder;
+  readonly #parts: RelayDeps;
+  readonly #owner: RelayConnectionOwner;
   readonly #trunks: TrunkAcceptor;
   readonly #dialer: TrunkDialer;
-  readonly #links = new Set<HeldLink>();
-  readonly #waiting = new Set<HeldLink>();
+  readonly #links = new Set<RelayConnection>();
+  readonly #waiting = new Set<RelayConnection>();
   /** Connections that are paused until the trunk has drained. */
-  readonly #paused = new Set<HeldLink>();
+  readonly #paused = new Set<RelayConnection>();
   readonly #sweep: NodeJS.Timeout;
-  readonly #reminder: Reminder;
-  readonly #stopHearingKeys: (() => void) | undefined;
-  #nextTurn: NodeJS.Timeout | undefined;
-  #told = '';
+  readonly #reminder: LogRateLimiter;
+  readonly #unsubscribeKeys: (() => void) | undefined;
+  #retryTimer: NodeJS.Timeout | undefined;
+  #lastLogged = '';
   #isClosed = false;
 
-  constructor(parts: RelayParts) {
+  constructor(parts: RelayDeps) {
     this.#parts = parts;
-    this.#reminder = new Reminder(parts.clock);
+    this.#reminder = new LogRateLimiter(parts.clock);
     this.#trunks = new TrunkAcceptor(parts);
     this.#dialer = new TrunkDialer(parts, { onChange: () => this.#serveWaiting(), onRoom: () => this.#resumeAll() });
-    this.#holder = {
+    this.#owner = {
       parts,
-      beatMs: () => beatMsFor(this.#links.size, parts.times),
+      beatMs: () => heartbeatIntervalFor(this.#links.size, parts.times),
       onHello: (link) => this.#onHello(link),
-      onCarried: (link) => this.#holdBack(link),
+      onCarried: (link) => this.#pauseIfCongested(link),
       onClosed: (link, reason, detail) => {
         for (const set of [this.#links, this.#waiting, this.#paused]) set.delete(link);
         const level = reason === 'protocol' || reason === 'queue-full' ? 'warn' : 'debug';
@@ -73,7 +73,7 @@ export class LinkRelay {
     };
     // Sweep after pending input has been read, so that a stalled master does not time out healthy peers.
     this.#sweep = setInterval(() => setImmediate(() => this.#onSweep()), parts.times.sweepMs);
-    this.#stopHearingKeys = parts.keys?.onChange(({ revoked }) => this.#dismiss(revoked));
+    this.#unsubscribeKeys = parts.keys?.onChange(({ revoked }) => this.#closeRevoked(revoked));
   }
 
   /** The handler to register in `HttpServerOptions.upgrades` under LINK_UPGRADE_PROTOCOL. */
@@ -87,13 +87,13 @@ export class LinkRelay {
   onLeadership(kind: 'none' | 'following' | 'recovering' | 'leading'): void {
     if (this.#isClosed) return;
     const { notice } = this.#parts.acceptor();
-    if (this.#trunks.isElected) this.#dialer.bePatient();
+    if (this.#trunks.isElected) this.#dialer.expectLeader();
     this.#trunks.closeAll('the master leads no more');
     this.#trunks.isElected = kind === 'recovering' || kind === 'leading';
     if (this.#trunks.isElected) this.#dialer.close('this master was elected');
     else if (kind === 'following' && notice !== undefined) this.#dialer.follow(notice);
     else this.#dialer.stopDialing();
-    if (kind === 'leading' || kind === 'following') for (const link of this.#links) this.#tellLeader(link);
+    if (kind === 'leading' || kind === 'following') for (const link of this.#links) this.#sendLeaderNotice(link);
     this.#serveWaiting();
   }
 
@@ -108,46 +108,46 @@ export class LinkRelay {
     const why = 'the master is shutting down';
     this.#isClosed = true;
     clearInterval(this.#sweep);
-    clearTimeout(this.#nextTurn);
-    this.#stopHearingKeys?.();
+    clearTimeout(this.#retryTimer);
+    this.#unsubscribeKeys?.();
     for (const { connection } of this.#links) connection.close('closed', why);
     this.#dialer.close(why);
     this.#trunks.closeAll(why);
   }
 
-  #accept(request: IncomingMessage, socket: Socket, head: Buffer, caller: Caller): UpgradeRefusal | undefined {
-    const asks = request.headers[HOLD_HEADER] !== undefined && isForLinkPath(request) && !this.#isClosed;
-    const peer = asks ? linkPeerOf(request.socket, caller) : undefined;
-    if (peer === undefined || !this.#canVouchFor(peer))
+  #accept(request: IncomingMessage, socket: Socket, head: Buffer, caller: Caller): UpgradeRejection | undefined {
+    const optsIn = request.headers[RELAY_HEADER] !== undefined && isForLinkPath(request) && !this.#isClosed;
+    const peer = optsIn ? linkPeerOf(request.socket, caller) : undefined;
+    if (peer === undefined || !this.#canRelayIdentity(peer))
       return this.#parts.acceptor().upgrade(request, socket, head, caller);
-    socket.write(switchingTo(LINK_UPGRADE_PROTOCOL, { holds: true }));
-    this.#links.add(new HeldLink(this.#holder, peer, { socket, head }));
+    socket.write(switchingProtocolsResponse(LINK_UPGRADE_PROTOCOL, { holds: true }));
+    this.#links.add(new RelayConnection(this.#owner, peer, { socket, head }));
     return undefined;
   }
 
   /** Whether the peer's identity can be relayed. A trunk conveys certificate identities but no other credentials. */
-  #canVouchFor({ caller, nodeId }: LinkPeer): boolean {
+  #canRelayIdentity({ caller, nodeId }: LinkPeer): boolean {
     return this.#parts.keys === undefined ? caller.proof === 'none' : nodeId !== undefined;
   }
 
-  #onHello(link: HeldLink): void {
-    if (link.state === 'watching') this.#tellLeader(link);
-    else if (!this.#handOn(link)) {
+  #onHello(link: RelayConnection): void {
+    if (link.state === 'watching') this.#sendLeaderNotice(link);
+    else if (!this.#route(link)) {
       this.#waiting.add(link);
-      link.promise();
+      link.startHeartbeats();
       this.#serveSoon();
     }
   }
 
-  #tellLeader(link: HeldLink): void {
+  #sendLeaderNotice(link: RelayConnection): void {
     const { notice } = this.#parts.acceptor();
     if (link.state === 'watching' && notice !== undefined) link.send({ leader: notice });
   }
 
   /** Routes a pending Hello to the trunk or the local acceptor. Returns false if it must wait for a leader. */
-  #handOn(link: HeldLink): boolean {
+  #route(link: RelayConnection): boolean {
     const { peer } = link;
-    const { trunk, isPatient } = this.#dialer;
+    const { trunk, isExpectingLeader: isPatient } = this.#dialer;
     const acceptor = this.#parts.acceptor();
     if (trunk !== undefined) {
       const { authority } = link;
@@ -162,7 +162,7 @@ export class LinkRelay {
   #serveWaiting(): void {
     let served = 0;
     for (const link of this.#waiting) {
-      if (served === HELLOS_AT_ONCE || !this.#handOn(link)) break;
+      if (served === MAX_HELLOS_PER_TICK || !this.#route(link)) break;
       this.#waiting.delete(link);
       served += 1;
     }
@@ -170,8 +170,8 @@ export class LinkRelay {
   }
 
   #serveSoon(): void {
-    this.#nextTurn ??= setTimeout(() => {
-      this.#nextTurn = undefined;
+    this.#retryTimer ??= setTimeout(() => {
+      this.#retryTimer = undefined;
       this.#serveWaiting();
     }, READY_POLL_MS);
   }
@@ -180,7 +180,7 @@ export class LinkRelay {
    * Pauses an agent that sends while the trunk is congested. This throttles heavy senders, while quiet agents still get
    * through.
    */
-  #holdBack(link: HeldLink): void {
+  #pauseIfCongested(link: RelayConnection): void {
     if (this.#dialer.trunk?.isCongested !== true || link.connection.isClosed) return;
     link.connection.pause();
     this.#paused.add(link);
@@ -191,7 +191,7 @@ export class LinkRelay {
     this.#paused.clear();
   }
 
-  #dismiss(revoked: ReadonlySet<string> | undefined): void {
+  #closeRevoked(revoked: ReadonlySet<string> | undefined): void {
     this.#trunks.dismissRevoked();
     for (const { connection, peer } of this.#links)
       if (revoked?.has(peer.nodeId ?? '') === true) connection.close('closed', 'this agent was revoked');
@@ -203,18 +203,18 @@ export class LinkRelay {
     this.#trunks.sweep(monotonicMs);
     this.#dialer.sweep(monotonicMs);
     for (const link of this.#links) link.sweep(monotonicMs);
-    this.#tellCounts();
+    this.#logCounts();
   }
 
   /** Logs the link counts when they change, at most once a minute. */
-  #tellCounts(): void {
+  #logCounts(): void {
     const { byStandby, held } = this.counts();
     const isOfAny = held.own + held.carried > 0 || [...byStandby.values()].some((count) => count > 0);
-    if (this.#told === '' && !isOfAny) return;
+    if (this.#lastLogged === '' && !isOfAny) return;
     const fields = { own: held.own, carried: held.carried, standbys: Object.fromEntries(byStandby) };
     const text = JSON.stringify(fields);
-    if (text === this.#told || !this.#reminder.isDue()) return;
-    this.#told = text;
+    if (text === this.#lastLogged || !this.#reminder.isDue()) return;
+    this.#lastLogged = text;
     this.#parts.logger.info(fields, 'who holds the links of agents');
   }
 }

@@ -7,7 +7,7 @@ import type { LinkAcceptor } from '../link-acceptor.js';
 import type { LinkLimits } from '../link-protocol.js';
 import type { RelayTimes } from './relay-times.js';
 
-export interface RelayParts {
+export interface RelayDeps {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly limits: LinkLimits;

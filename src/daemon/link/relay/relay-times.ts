@@ -13,7 +13,7 @@ export interface RelayTimes {
 }
 
 /** Heartbeat interval per link. A write costs about 20 us, so 1,000 heartbeats per second are negligible. */
-const BEAT_SHARE_MS = 1;
+const HEARTBEAT_MS_PER_LINK = 1;
 /** A busy machine occasionally stalls this long. */
 const MIN_GRACE_MS = 2_000;
 
@@ -23,6 +23,6 @@ export function relayTimes(totalPingTimeoutMs: number): RelayTimes {
 }
 
 /** Returns the heartbeat interval for a relay with `links` connections. */
-export function beatMsFor(links: number, { graceMs, longestBeatMs }: RelayTimes): number {
-  return Math.min(longestBeatMs, Math.max(graceMs / 3, links * BEAT_SHARE_MS));
+export function heartbeatIntervalFor(links: number, { graceMs, longestBeatMs }: RelayTimes): number {
+  return Math.min(longestBeatMs, Math.max(graceMs / 3, links * HEARTBEAT_MS_PER_LINK));
 }

@@ -7,14 +7,14 @@
  */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
-import type { UpgradeRefusal } from '../../../http/server.js';
-import { isRevoked, peerOf } from '../../../net/peer.js';
-import { type Caller, NOBODY } from '../../../security/caller.js';
+import type { UpgradeRejection } from '../../../http/server.js';
+import { isRevoked, verifiedPeerOf } from '../../../net/peer.js';
+import { type Caller, ANONYMOUS_CALLER } from '../../../security/caller.js';
 import { fingerprintOfAuthority } from '../../../security/certificates/verify-node.js';
 import type { TrunkRecord_Open } from '../../../wire/gen/mesoctl-link.js';
 import type { LinkPeer } from '../link-acceptor.js';
-import { isForLinkPath, LINK_PATH, switchingTo } from '../link-protocol.js';
-import type { RelayParts } from './relay-parts.js';
+import { isForLinkPath, LINK_PATH, switchingProtocolsResponse } from '../link-protocol.js';
+import type { RelayDeps } from './relay-parts.js';
 import { TRUNK_HEADERS, TRUNK_UPGRADE_PROTOCOL, Trunk } from './trunk.js';
 
 /** Enough for all masters of any cluster, plus stale trunks that have not timed out yet. */
@@ -23,12 +23,12 @@ const MAX_NAME_CHARS = 300;
 const CERTIFIED: Caller = { proof: 'certificate' };
 
 export class TrunkAcceptor {
-  readonly #parts: RelayParts;
+  readonly #parts: RelayDeps;
   readonly #trunks = new Map<Trunk, { readonly standby: string; readonly socket: Socket }>();
   /** True once this master is elected, even while it is still loading the registry. */
   isElected = false;
 
-  constructor(parts: RelayParts) {
+  constructor(parts: RelayDeps) {
     this.#parts = parts;
   }
 
@@ -40,13 +40,13 @@ export class TrunkAcceptor {
     return counts;
   }
 
-  take(request: IncomingMessage, socket: Socket, head: Buffer): UpgradeRefusal | undefined {
-    const refusal = this.#refusalOf(request) ?? this.#whyNotNow(request.headers);
+  take(request: IncomingMessage, socket: Socket, head: Buffer): UpgradeRejection | undefined {
+    const refusal = this.#checkRequest(request) ?? this.#checkLeadership(request.headers);
     if (refusal !== undefined) return refusal;
     const { clock, limits, logger } = this.#parts;
     const acceptor = this.#parts.acceptor();
     const standby = String(request.headers[TRUNK_HEADERS.standby] ?? '').slice(0, MAX_NAME_CHARS);
-    socket.write(switchingTo(TRUNK_UPGRADE_PROTOCOL));
+    socket.write(switchingProtocolsResponse(TRUNK_UPGRADE_PROTOCOL));
     const trunk: Trunk = new Trunk({
       socket,
       head,
@@ -81,15 +81,15 @@ export class TrunkAcceptor {
     for (const trunk of this.#trunks.keys()) trunk.close(detail);
   }
 
-  #refusalOf(request: IncomingMessage): UpgradeRefusal | undefined {
-    if (this.#parts.keys !== undefined && peerOf(request.socket)?.role !== 'master')
+  #checkRequest(request: IncomingMessage): UpgradeRejection | undefined {
+    if (this.#parts.keys !== undefined && verifiedPeerOf(request.socket)?.role !== 'master')
       return { status: 401, message: 'Only masters of this cluster carry agents' };
     if (!isForLinkPath(request))
       return { status: 400, message: `${TRUNK_UPGRADE_PROTOCOL} is spoken at GET ${LINK_PATH}` };
     return this.#trunks.size < MAX_TRUNKS ? undefined : { status: 429, message: 'Too many standbys carry agents' };
   }
 
-  #whyNotNow(headers: IncomingHttpHeaders): UpgradeRefusal | undefined {
+  #checkLeadership(headers: IncomingHttpHeaders): UpgradeRejection | undefined {
     const { leadership } = this.#parts.acceptor();
     if (!leadership.leading) return { status: this.isElected ? 503 : 409, message: leadership.message };
     const { clusterId, term } = leadership;
@@ -104,7 +104,7 @@ export class TrunkAcceptor {
   #peerOf({ authority, is_encrypted, node_id, remote_ip }: TrunkRecord_Open): LinkPeer | undefined {
     const { keys } = this.#parts;
     const seen = { remoteIp: remote_ip, isEncrypted: is_encrypted, isCarried: true };
-    if (keys === undefined) return { nodeId: undefined, caller: NOBODY, ...seen };
+    if (keys === undefined) return { nodeId: undefined, caller: ANONYMOUS_CALLER, ...seen };
     const { authorities, revoked } = keys.identity;
     if (node_id === undefined || revoked?.has(node_id) === true) return undefined;
     if (!authorities.some((one) => fingerprintOfAuthority(one) === authority)) return undefined;

@@ -7,15 +7,15 @@
  */
 import { hostAndPort } from '../../../net/address.js';
 import type { LeaderNotice } from '../../../wire/gen/mesoctl-link.js';
-import { type Dialed, dialLink } from '../link-dial.js';
+import { type UpgradedSocket, dialLink } from '../link-dial.js';
 import type { LinkCloseReason } from '../link-protocol.js';
-import type { RelayParts } from './relay-parts.js';
+import type { RelayDeps } from './relay-parts.js';
 import { TRUNK_HEADERS, TRUNK_UPGRADE_PROTOCOL, Trunk } from './trunk.js';
 
 /** Initial backoff, doubled after each failure. Also the polling interval while the leader loads its registry. */
 const RETRY_MS = 50;
 /** Maximum backoff. Also used after a rejection by a leader that is too old or has the relay disabled. */
-const SLOWEST_RETRY_MS = 30_000;
+const MAX_RETRY_MS = 30_000;
 
 export interface TrunkDialerObserver {
   /** Called when the trunk may have connected, or agents should stop waiting. */
@@ -24,7 +24,7 @@ export interface TrunkDialerObserver {
 }
 
 export class TrunkDialer {
-  readonly #parts: RelayParts;
+  readonly #parts: RelayDeps;
   readonly #observer: TrunkDialerObserver;
   #leader: LeaderNotice | undefined;
   /** True while Raft reports `#leader` as the leader. */
@@ -34,10 +34,10 @@ export class TrunkDialer {
   #timer: NodeJS.Timeout | undefined;
   /** Number of consecutive failed attempts and short-lived trunks. */
   #failures = 0;
-  #hasComplained = false;
-  #patientUntilMs = Number.NEGATIVE_INFINITY;
+  #hasWarned = false;
+  #expectUntilMs = Number.NEGATIVE_INFINITY;
 
-  constructor(parts: RelayParts, observer: TrunkDialerObserver) {
+  constructor(parts: RelayDeps, observer: TrunkDialerObserver) {
     this.#parts = parts;
     this.#observer = observer;
   }
@@ -46,21 +46,21 @@ export class TrunkDialer {
     return this.#trunk;
   }
 
-  get isPatient(): boolean {
-    return this.#nowMs() < this.#patientUntilMs;
+  get isExpectingLeader(): boolean {
+    return this.#nowMs() < this.#expectUntilMs;
   }
 
   /** Lets Hellos wait for a grace period, because a leader is expected soon. */
-  bePatient(): void {
-    this.#patientUntilMs = this.#nowMs() + this.#parts.times.graceMs;
+  expectLeader(): void {
+    this.#expectUntilMs = this.#nowMs() + this.#parts.times.graceMs;
   }
 
   follow(leader: LeaderNotice): void {
     if (leader.term !== this.#leader?.term) {
       this.close('another master leads');
       this.#failures = 0;
-      this.#hasComplained = false;
-      this.bePatient();
+      this.#hasWarned = false;
+      this.expectLeader();
     }
     this.stopDialing();
     this.#leader = leader;
@@ -106,7 +106,7 @@ export class TrunkDialer {
     });
   }
 
-  #onConnected(leader: LeaderNotice, { head, socket }: Dialed): void {
+  #onConnected(leader: LeaderNotice, { head, socket }: UpgradedSocket): void {
     const { clock, limits, logger } = this.#parts;
     const sinceMs = this.#nowMs();
     this.#trunk = new Trunk({
@@ -132,7 +132,7 @@ export class TrunkDialer {
   #onLost(reason: LinkCloseReason, lastedMs: number): void {
     this.#trunk = undefined;
     if (lastedMs > this.#parts.times.graceMs) this.#failures = 0;
-    if (reason !== 'idle' && this.#failures === 0) this.bePatient();
+    if (reason !== 'idle' && this.#failures === 0) this.expectLeader();
     this.#observer.onRoom();
   }
 
@@ -141,23 +141,23 @@ export class TrunkDialer {
     { detail, status }: { readonly detail: string; readonly status?: number | undefined },
   ): void {
     if (status === 503) {
-      this.bePatient();
+      this.expectLeader();
       this.#retry(leader, RETRY_MS);
       return;
     }
     const isRefused = status !== undefined && status !== 409;
-    if (isRefused) this.#patientUntilMs = Number.NEGATIVE_INFINITY;
-    if (!this.isPatient && !this.#hasComplained) {
-      this.#hasComplained = true;
+    if (isRefused) this.#expectUntilMs = Number.NEGATIVE_INFINITY;
+    if (!this.isExpectingLeader && !this.#hasWarned) {
+      this.#hasWarned = true;
       const reason = isRefused ? `it answered ${status}: see to its release and its --relay-agents` : detail;
       this.#parts.logger.warn({ leader: addressOf(leader), reason }, 'agents are sent to the leader, not carried');
     }
-    this.#retry(leader, isRefused ? SLOWEST_RETRY_MS : this.#backoffMs());
+    this.#retry(leader, isRefused ? MAX_RETRY_MS : this.#backoffMs());
   }
 
   #backoffMs(): number {
     this.#failures += 1;
-    return Math.min(SLOWEST_RETRY_MS, RETRY_MS * 2 ** (this.#failures - 1));
+    return Math.min(MAX_RETRY_MS, RETRY_MS * 2 ** (this.#failures - 1));
   }
 
   #retry(leader: LeaderNotice, waitMs: number): void {

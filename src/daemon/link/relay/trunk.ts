@@ -11,7 +11,7 @@ import { isRejection } from '../../../base/rejection.js';
 import { decodeProtobuf, encodeProtobufRecord } from '../../../wire/codec.js';
 import { TrunkRecord, type TrunkRecord_Open } from '../../../wire/gen/mesoctl-link.js';
 import type { LinkCloseReason, LinkLimits } from '../link-protocol.js';
-import type { Passage } from '../passed-line.js';
+import type { LinkDirection } from '../passed-line.js';
 import { RecordConnection } from '../record-connection.js';
 
 export const TRUNK_UPGRADE_PROTOCOL = 'mesoctl-trunk/1';
@@ -22,9 +22,9 @@ export const TRUNK_HEADERS = { cluster: 'mesoctl-cluster', term: 'mesoctl-term',
 /** Allowance for the trunk's framing around a link record. */
 const ENVELOPE_BYTES = 64;
 /** The trunk's queue limit as a multiple of one link's, so that small records still fit when large ones do not. */
-const QUEUES_OF_A_TRUNK = 4;
+const TRUNK_QUEUE_FACTOR = 4;
 /** Fraction of one link's queue limit above which senders are paused. */
-const CONGESTED_PART = 1 / 32;
+const CONGESTION_FRACTION = 1 / 32;
 
 export interface TrunkOptions {
   readonly socket: Socket;
@@ -33,7 +33,7 @@ export interface TrunkOptions {
   readonly limits: LinkLimits;
   readonly clock: Clock;
   /** Leader only: called for a new link. Returns the sink for the agent's records, or undefined to reject it. */
-  readonly onOpen?: (agent: TrunkRecord_Open, toAgent: Passage) => Passage | undefined;
+  readonly onOpen?: (agent: TrunkRecord_Open, toAgent: LinkDirection) => LinkDirection | undefined;
   /** Called after a write if the trunk is not congested. */
   readonly onRoom?: () => void;
   /** Called before the trunk's links are closed. */
@@ -45,14 +45,14 @@ export class Trunk {
   readonly #onOpen: TrunkOptions['onOpen'];
   readonly #connection: RecordConnection;
   /** The receiver of each link's incoming records, by link number. */
-  readonly #links = new Map<number, Passage>();
+  readonly #links = new Map<number, LinkDirection>();
   #lastNumber = 0;
 
   constructor({ clock, head, limits, onClosed, onOpen, onRoom, socket }: TrunkOptions) {
     this.#limits = limits;
     this.#onOpen = onOpen;
     const maxRecordBytes = limits.maxRecordBytes + ENVELOPE_BYTES;
-    const maxQueuedBytes = limits.maxQueuedBytes * QUEUES_OF_A_TRUNK;
+    const maxQueuedBytes = limits.maxQueuedBytes * TRUNK_QUEUE_FACTOR;
     this.#connection = new RecordConnection({
       socket,
       head,
@@ -80,16 +80,16 @@ export class Trunk {
 
   /** True if a sender should pause until `onRoom`. */
   get isCongested(): boolean {
-    return this.#connection.queuedBytes > this.#limits.maxQueuedBytes * CONGESTED_PART;
+    return this.#connection.queuedBytes > this.#limits.maxQueuedBytes * CONGESTION_FRACTION;
   }
 
   /** Standby only: opens a link. Returns the sink for the agent's records. */
-  open(agent: TrunkRecord_Open, toAgent: Passage): Passage {
+  open(agent: TrunkRecord_Open, toAgent: LinkDirection): LinkDirection {
     this.#lastNumber += 1;
     const link = this.#lastNumber;
     this.#links.set(link, toAgent);
     this.#send({ link, open: agent });
-    return this.#passageOf(link);
+    return this.#directionOf(link);
   }
 
   /** Sends a heartbeat, or closes the trunk if nothing was received within `silenceMs`. */
@@ -104,7 +104,7 @@ export class Trunk {
     this.#connection.close('closed', detail);
   }
 
-  #passageOf(link: number): Passage {
+  #directionOf(link: number): LinkDirection {
     return {
       pass: (record) => this.#pass(link, record),
       end: (reason, detail) => {
@@ -160,7 +160,7 @@ export class Trunk {
       return;
     }
     this.#lastNumber = link;
-    const toLeader = this.#onOpen(agent, this.#passageOf(link));
+    const toLeader = this.#onOpen(agent, this.#directionOf(link));
     if (toLeader === undefined) this.#send({ link, end: 'the leader does not know this agent' });
     else this.#links.set(link, toLeader);
   }

@@ -7,7 +7,7 @@
 import type { Rejection } from '../../../base/rejection.js';
 import type { Caller } from '../../../security/caller.js';
 import type { NodeRole } from '../../../security/identity.js';
-import type { CramAnswer } from '../../../security/tokens/cram-md5.js';
+import type { CramResponse } from '../../../security/tokens/cram-md5.js';
 
 /** The rights granted by one use of a join token. */
 export interface JoinGrant {
@@ -33,7 +33,7 @@ export interface Accounts {
   /** Verifies an access token as presented by the client. Session secrets are rejected. */
   checkToken(text: string, nowMs: number): Caller | Rejection;
   /** Verifies a legacy driver's CRAM-MD5 response against the user's driver tokens. */
-  checkAnswer(answer: CramAnswer, nowMs: number): Caller | Rejection;
+  checkAnswer(answer: CramResponse, nowMs: number): Caller | Rejection;
   /** Returns the current identity and rights of a caller that authenticated earlier with the token `tokenId`. */
   recognize(tokenId: string, nowMs: number): Caller | Rejection;
   /**

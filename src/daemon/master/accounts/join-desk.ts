@@ -6,41 +6,41 @@
 import type { Clock } from '../../../base/clock.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
 import type { NodeRole } from '../../../security/identity.js';
-import { isSecretOf, readJoinToken } from '../../../security/tokens/tokens.js';
-import type { RecordBook } from '../registry/record-book.js';
+import { secretMatchesDigest, readJoinToken } from '../../../security/tokens/tokens.js';
+import type { RecordStore } from '../registry/record-book.js';
 import type { JoinGrant } from './accounts.js';
-import { changeRecords, type Decision } from './decide.js';
-import { agoText, isOver, TOKENS } from './kept-accounts.js';
+import { changeRecords, type RecordTransaction } from './decide.js';
+import { formatTimeSinceExpiry, isTokenExpired, TOKENS } from './kept-accounts.js';
 
-export class JoinDesk {
+export class JoinTokenRedeemer {
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(
-    private readonly records: RecordBook,
+    private readonly records: RecordStore,
     private readonly clock: Clock,
   ) {}
 
   use(text: string, role: NodeRole): Promise<JoinGrant | Rejection> {
-    const used = this.#last.then(() => changeRecords(this.records, () => this.#judge(text, role)));
+    const used = this.#last.then(() => changeRecords(this.records, () => this.#evaluate(text, role)));
     this.#last = used.catch(() => undefined);
     return used;
   }
 
-  #judge(text: string, role: NodeRole): Decision<JoinGrant> | Rejection {
-    const shown = readJoinToken(text);
-    const kept = shown && TOKENS.find(this.records, shown.id);
-    if (!isSecretOf(shown?.secret ?? '', kept?.digest) || kept?.token.join === undefined)
+  #evaluate(text: string, role: NodeRole): RecordTransaction<JoinGrant> | Rejection {
+    const presented = readJoinToken(text);
+    const stored = presented && TOKENS.find(this.records, presented.id);
+    if (!secretMatchesDigest(presented?.secret ?? '', stored?.digest) || stored?.token.join === undefined)
       return refuse('is unknown: it may be deleted');
-    const { token } = kept;
+    const { token } = stored;
     const nowMs = this.clock.now().unixMs;
     if (token.uses_left === 0) return refuse('is used up');
-    if (isOver(token, nowMs)) return refuse(`expired ${agoText(token, nowMs)}`);
+    if (isTokenExpired(token, nowMs)) return refuse(`expired ${formatTimeSinceExpiry(token, nowMs)}`);
     const wanted = role === 'master' ? 'MASTER' : 'AGENT';
     if (token.join !== wanted) return refuse(`is for nodes of the other kind: this one joins as ${role}`);
     const uses = token.uses_left;
     return {
       changes:
-        uses === undefined ? [] : [TOKENS.record(token.id, { ...kept, token: { ...token, uses_left: uses - 1 } })],
+        uses === undefined ? [] : [TOKENS.record(token.id, { ...stored, token: { ...token, uses_left: uses - 1 } })],
       expected: [TOKENS.now(this.records, token.id)],
       answer: { credential: token.id, replacesAgent: token.replaces_agent },
     };

@@ -11,23 +11,23 @@ import type { Clock } from '../../../base/clock.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import { type Caller, ROOT_PRINCIPAL, SERVICES_PRINCIPAL } from '../../../security/caller.js';
 import type { NodeRole } from '../../../security/identity.js';
-import { Passwords } from '../../../security/passwords/passwords.js';
-import { type CramAnswer, cramKeysOf } from '../../../security/tokens/cram-md5.js';
+import { PasswordHasher } from '../../../security/passwords/passwords.js';
+import { type CramResponse, cramKeysOf } from '../../../security/tokens/cram-md5.js';
 import {
   accessToken,
   createSecret,
   createTokenId,
-  isSecretOf,
+  secretMatchesDigest,
   joinToken,
   readAccessToken,
 } from '../../../security/tokens/tokens.js';
 import type * as security from '../../../wire/gen/mesoctl-security.js';
-import type { RecordBook, RecordValue } from '../registry/record-book.js';
+import type { RecordStore, RecordValue } from '../registry/record-book.js';
 import type { Accounts, JoinGrant, Session } from './accounts.js';
-import { deleteOutdated } from './clean-up.js';
-import { changeRecords, type Decision } from './decide.js';
-import { JoinDesk } from './join-desk.js';
-import { agoText, callerOf, isBound, isOrphan, isOver, TOKENS, USERS } from './kept-accounts.js';
+import { deleteOutdatedTokens } from './clean-up.js';
+import { changeRecords, type RecordTransaction } from './decide.js';
+import { JoinTokenRedeemer } from './join-desk.js';
+import { formatTimeSinceExpiry, callerOfAccount, isRestrictedUser, isOrphanedToken, isTokenExpired, TOKENS, USERS } from './kept-accounts.js';
 
 export const MAX_USERS = 10_000;
 export const MAX_TOKENS = 100_000;
@@ -39,10 +39,10 @@ const JOIN_TTL: Readonly<Record<NodeRole, number>> = { agent: 86_400, master: 3_
 const MAX_TOKENS_PER_USER = 1_000;
 const MAX_SESSIONS_PER_USER = 50;
 
-const UNREAD = reject('unavailable', 'This master does not know yet whose tokens count');
+const NOT_LOADED = reject('unavailable', 'This master does not know yet whose tokens count');
 
 export interface MasterAccountsOptions {
-  readonly records: RecordBook;
+  readonly records: RecordStore;
   readonly clock: Clock;
   /** Returns the pin of the current signing CA, which is embedded in join tokens. */
   pin(): string;
@@ -50,53 +50,53 @@ export interface MasterAccountsOptions {
 
 export class MasterAccounts implements Accounts {
   readonly #options: MasterAccountsOptions;
-  readonly #passwords = new Passwords();
-  readonly #joins: JoinDesk;
+  readonly #passwords = new PasswordHasher();
+  readonly #joins: JoinTokenRedeemer;
 
   constructor(options: MasterAccountsOptions) {
     this.#options = options;
-    this.#joins = new JoinDesk(options.records, options.clock);
+    this.#joins = new JoinTokenRedeemer(options.records, options.clock);
   }
 
   /* ---------------------------------------------------------------- authentication */
 
   checkToken(text: string, nowMs: number): Caller | Rejection {
-    const shown = readAccessToken(text);
-    if (shown === undefined) return reject('unauthenticated', 'That is no access token: mct_...');
+    const presented = readAccessToken(text);
+    if (presented === undefined) return reject('unauthenticated', 'That is no access token: mct_...');
     // A client gives up on "unknown token", so return a retryable error until the records are loaded.
-    if (this.#records.isUnread) return UNREAD;
-    const kept = TOKENS.find(this.#records, shown.id);
-    const isKnown = isSecretOf(shown.secret, kept?.digest);
+    if (this.#records.isUnread) return NOT_LOADED;
+    const stored = TOKENS.find(this.#records, presented.id);
+    const isKnown = secretMatchesDigest(presented.secret, stored?.digest);
     // Reject session secrets: they are in a cookie, which browsers also send to other servers on the host.
-    if (!isKnown || kept === undefined || kept.key_digest !== undefined || kept.token.join !== undefined)
+    if (!isKnown || stored === undefined || stored.key_digest !== undefined || stored.token.join !== undefined)
       return reject('unauthenticated', 'The access token is unknown: it may be deleted');
-    return this.#bearerOf(kept, nowMs, 'token');
+    return this.#bearerOf(stored, nowMs, 'token');
   }
 
-  checkAnswer(answer: CramAnswer, nowMs: number): Caller | Rejection {
-    if (this.#records.isUnread) return UNREAD;
+  checkAnswer(answer: CramResponse, nowMs: number): Caller | Rejection {
+    if (this.#records.isUnread) return NOT_LOADED;
     // A CRAM-MD5 response identifies only the user, not the token.
-    const kept = TOKENS.all(this.#records).find(
-      ({ token, cram_keys = [] }) => token.user === answer.principal && answer.isOf(cram_keys),
+    const stored = TOKENS.all(this.#records).find(
+      ({ token, cram_keys = [] }) => token.user === answer.principal && answer.matchesAnyKey(cram_keys),
     );
-    return kept === undefined
+    return stored === undefined
       ? reject('unauthenticated', 'The secret is no token of that user that was made with --driver')
-      : this.#bearerOf(kept, nowMs, 'token');
+      : this.#bearerOf(stored, nowMs, 'token');
   }
 
   recognize(tokenId: string, nowMs: number): Caller | Rejection {
-    if (this.#records.isUnread) return UNREAD;
-    const kept = TOKENS.find(this.#records, tokenId);
-    return kept === undefined
+    if (this.#records.isUnread) return NOT_LOADED;
+    const stored = TOKENS.find(this.#records, tokenId);
+    return stored === undefined
       ? reject('unauthenticated', 'The access token was deleted')
-      : this.#bearerOf(kept, nowMs, 'token');
+      : this.#bearerOf(stored, nowMs, 'token');
   }
 
   async checkPassword(name: string, password: string): Promise<Caller | Rejection> {
     const user = USERS.find(this.#records, name);
-    const isRight = await this.#passwords.isRight(password, user?.password);
+    const isRight = await this.#passwords.verifyPassword(password, user?.password);
     if (isRejection(isRight)) return isRight;
-    const caller = user && callerOf(user, 'session');
+    const caller = user && callerOfAccount(user, 'session');
     // The account may have changed while the password was being hashed.
     const isSame = user !== undefined && USERS.find(this.#records, name) === user;
     return isRight && isSame && caller !== undefined
@@ -105,22 +105,22 @@ export class MasterAccounts implements Accounts {
   }
 
   checkSession(text: string, key: string, nowMs: number): Caller | Rejection {
-    const shown = readAccessToken(text);
-    const kept = shown && TOKENS.find(this.#records, shown.id);
-    const isKnown = isSecretOf(shown?.secret ?? '', kept?.digest) && isSecretOf(key, kept?.key_digest);
-    if (!isKnown || kept === undefined) return reject('unauthenticated', 'The session is unknown: log in again');
-    return this.#bearerOf(kept, nowMs, 'session');
+    const presented = readAccessToken(text);
+    const stored = presented && TOKENS.find(this.#records, presented.id);
+    const isKnown = secretMatchesDigest(presented?.secret ?? '', stored?.digest) && secretMatchesDigest(key, stored?.key_digest);
+    if (!isKnown || stored === undefined) return reject('unauthenticated', 'The session is unknown: log in again');
+    return this.#bearerOf(stored, nowMs, 'session');
   }
 
-  #bearerOf(kept: security.StoredToken, nowMs: number, proof: 'token' | 'session'): Caller | Rejection {
-    const { token, account } = kept;
+  #bearerOf(stored: security.StoredToken, nowMs: number, proof: 'token' | 'session'): Caller | Rejection {
+    const { token, account } = stored;
     const user = USERS.find(this.#records, token.user ?? '');
     const what = proof === 'session' ? 'session' : 'access token';
     if (user === undefined || user.account !== account)
       return reject('unauthenticated', `The ${what} is of a user who was deleted`);
-    if (isOver(token, nowMs)) return reject('unauthenticated', `The ${what} expired ${agoText(token, nowMs)}`);
+    if (isTokenExpired(token, nowMs)) return reject('unauthenticated', `The ${what} expired ${formatTimeSinceExpiry(token, nowMs)}`);
     if (user.user.name === SERVICES_PRINCIPAL) return reject('unauthenticated', reservedName(SERVICES_PRINCIPAL));
-    const caller = callerOf(user, proof, token);
+    const caller = callerOfAccount(user, proof, token);
     return (
       caller ?? reject('unauthenticated', 'What this user may is known to a later version only: upgrade this master')
     );
@@ -134,12 +134,12 @@ export class MasterAccounts implements Accounts {
     return changeRecords<Session>(this.#records, () => {
       const user = USERS.find(this.#records, name);
       if (user === undefined) return reject('unauthenticated', `There is no user ${name}`);
-      const shown = openedWith === undefined ? undefined : TOKENS.find(this.#records, openedWith);
-      if (openedWith !== undefined && shown === undefined) return reject('unauthenticated', 'That token was deleted');
-      const endOfToken = shown?.token.expires_at ?? Number.POSITIVE_INFINITY;
+      const presented = openedWith === undefined ? undefined : TOKENS.find(this.#records, openedWith);
+      if (openedWith !== undefined && presented === undefined) return reject('unauthenticated', 'That token was deleted');
+      const endOfToken = presented?.token.expires_at ?? Number.POSITIVE_INFINITY;
       const expiresAtMs = Math.min(this.#nowMs + SESSION_MS, endOfToken * 1000);
       const token = { id, user: name, session: true, created_at: this.#now, expires_at: expiresAtMs / 1000 };
-      const kept = {
+      const stored = {
         token,
         account: user.account,
         digest: secret.digest,
@@ -147,24 +147,24 @@ export class MasterAccounts implements Accounts {
         opened_with: openedWith,
       };
       const answer = { secret: accessToken({ id, secret: secret.secret }), key: key.secret, expiresAtMs };
-      const judgedBy = [
+      const preconditions = [
         USERS.now(this.#records, name),
         ...(openedWith === undefined ? [] : [TOKENS.now(this.#records, openedWith)]),
       ];
-      const opened = this.#newToken(kept, judgedBy, answer);
+      const opened = this.#newToken(stored, preconditions, answer);
       if (isRejection(opened)) return opened;
       // Evict the user's oldest sessions once the per-user limit is reached.
       const others = this.#sessionsOf(name).sort((a, b) => (a.created_at ?? 0) - (b.created_at ?? 0));
-      const leaving = others.slice(0, Math.max(0, others.length + 1 - MAX_SESSIONS_PER_USER));
-      return { ...opened, changes: [...opened.changes, ...leaving.map((token) => TOKENS.record(token.id, undefined))] };
+      const evicted = others.slice(0, Math.max(0, others.length + 1 - MAX_SESSIONS_PER_USER));
+      return { ...opened, changes: [...opened.changes, ...evicted.map((token) => TOKENS.record(token.id, undefined))] };
     });
   }
 
   async closeSession(text: string): Promise<void> {
-    const shown = readAccessToken(text);
-    const kept = shown && TOKENS.find(this.#records, shown.id);
-    if (shown === undefined || kept?.key_digest === undefined || !isSecretOf(shown.secret, kept.digest)) return;
-    await this.#records.change([TOKENS.record(shown.id, undefined)]);
+    const presented = readAccessToken(text);
+    const stored = presented && TOKENS.find(this.#records, presented.id);
+    if (presented === undefined || stored?.key_digest === undefined || !secretMatchesDigest(presented.secret, stored.digest)) return;
+    await this.#records.change([TOKENS.record(presented.id, undefined)]);
   }
 
   useJoinToken(text: string, role: NodeRole): Promise<JoinGrant | Rejection> {
@@ -175,7 +175,7 @@ export class MasterAccounts implements Accounts {
 
   users(): readonly security.User[] {
     return USERS.all(this.#records)
-      .map(shownUser)
+      .map(publicUser)
       .sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
@@ -184,8 +184,8 @@ export class MasterAccounts implements Accounts {
     const { name, create = false, level, roles, run_as, password } = wanted;
     if (create && (name === SERVICES_PRINCIPAL || name === ROOT_PRINCIPAL))
       return reject('invalid', reservedName(name));
-    const kept = password === undefined || password === '' ? undefined : await this.#passwords.keep(password);
-    if (isRejection(kept)) return kept;
+    const stored = password === undefined || password === '' ? undefined : await this.#passwords.keep(password);
+    if (isRejection(stored)) return stored;
     return changeRecords<security.User>(this.#records, () => {
       const before = USERS.find(this.#records, name);
       if (create && before !== undefined) return reject('conflict', `There is a user ${name} already`);
@@ -199,7 +199,7 @@ export class MasterAccounts implements Accounts {
         roles: roles === undefined ? before?.user.roles : (roles.names ?? []),
         run_as: run_as === undefined ? before?.user.run_as : (run_as.names ?? []),
       };
-      if (user.level === 'ADMIN' && isBound(user))
+      if (user.level === 'ADMIN' && isRestrictedUser(user))
         return reject(
           'invalid',
           `Cannot bind the admin ${name} to roles or users, because an admin can change its own account. Use level operate, or leave the account unbound`,
@@ -207,14 +207,14 @@ export class MasterAccounts implements Accounts {
       const after = {
         user,
         account: before?.account ?? createTokenId(),
-        password: password === undefined ? before?.password : kept,
+        password: password === undefined ? before?.password : stored,
       };
       // A password change closes all sessions, because anyone who knew the old password may be logged in.
       const sessions = password === undefined ? [] : this.#sessionsOf(name);
       return {
         changes: [USERS.record(name, after), ...sessions.map(({ id }) => TOKENS.record(id, undefined))],
         expected: [USERS.now(this.#records, name)],
-        answer: shownUser(after),
+        answer: publicUser(after),
       };
     });
   }
@@ -228,7 +228,7 @@ export class MasterAccounts implements Accounts {
     });
     if (isRejection(deleted)) return deleted;
     // If this fails, the remaining tokens are still invalid, and the periodic cleanup deletes them.
-    await deleteOutdated(this.#records, this.#nowMs).catch(() => undefined);
+    await deleteOutdatedTokens(this.#records, this.#nowMs).catch(() => undefined);
     return undefined;
   }
 
@@ -239,7 +239,7 @@ export class MasterAccounts implements Accounts {
    */
   tokens(user?: string): readonly security.Token[] {
     return TOKENS.all(this.#records)
-      .filter((kept) => (user === undefined || kept.token.user === user) && !isOrphan(this.#records, kept))
+      .filter((stored) => (user === undefined || stored.token.user === user) && !isOrphanedToken(this.#records, stored))
       .map(({ token }) => token)
       .sort((a, b) => (a.created_at ?? 0) - (b.created_at ?? 0));
   }
@@ -268,25 +268,25 @@ export class MasterAccounts implements Accounts {
         expires_at: ttl === 0 ? undefined : this.#now + ttl,
       };
       if (join !== undefined) {
-        const shown = joinToken({ id, secret, pin: this.#options.pin() });
+        const presented = joinToken({ id, secret, pin: this.#options.pin() });
         const entitled = { ...token, join, replaces_agent, uses_left: uses === 0 ? undefined : uses };
-        return this.#newToken({ token: entitled, digest }, [], { secret: shown, token: entitled });
+        return this.#newToken({ token: entitled, digest }, [], { secret: presented, token: entitled });
       }
       const user = USERS.find(this.#records, name ?? '');
       if (name === undefined || user === undefined) return reject('not-found', `There is no user ${name ?? ''}`);
       if (this.#tokensOf(name).filter(({ session = false }) => !session).length >= MAX_TOKENS_PER_USER)
         return reject('conflict', `${name} has ${MAX_TOKENS_PER_USER} tokens, and can have no more: delete some`);
       const owned = { ...token, user: name, driver: isForDriver || undefined };
-      const shown = accessToken({ id, secret });
-      const kept = { token: owned, digest, account: user.account, cram_keys: isForDriver ? cramKeysOf(shown) : [] };
-      return this.#newToken(kept, [USERS.now(this.#records, name)], { secret: shown, token: owned });
+      const presented = accessToken({ id, secret });
+      const stored = { token: owned, digest, account: user.account, cram_keys: isForDriver ? cramKeysOf(presented) : [] };
+      return this.#newToken(stored, [USERS.now(this.#records, name)], { secret: presented, token: owned });
     });
   }
 
   async deleteToken(id: string): Promise<Rejection | undefined> {
     const deleted = await changeRecords<true>(this.#records, () => {
-      const kept = TOKENS.find(this.#records, id);
-      if (kept === undefined) return reject('not-found', `There is no token ${id}`);
+      const stored = TOKENS.find(this.#records, id);
+      if (stored === undefined) return reject('not-found', `There is no token ${id}`);
       const sessions = TOKENS.all(this.#records).filter(({ opened_with }) => opened_with === id);
       const changes = [id, ...sessions.map(({ token }) => token.id)].map((one) => TOKENS.record(one, undefined));
       return { changes, expected: [TOKENS.now(this.#records, id)], answer: true };
@@ -294,11 +294,11 @@ export class MasterAccounts implements Accounts {
     return isRejection(deleted) ? deleted : undefined;
   }
 
-  #newToken<T>(kept: security.StoredToken, expected: readonly RecordValue[], answer: T): Decision<T> | Rejection {
+  #newToken<T>(stored: security.StoredToken, expected: readonly RecordValue[], answer: T): RecordTransaction<T> | Rejection {
     if (this.#records.all('token').size >= MAX_TOKENS)
       return reject('conflict', `There are ${MAX_TOKENS} tokens, and there can be no more: delete some`);
-    const { id } = kept.token;
-    return { changes: [TOKENS.record(id, kept)], expected: [...expected, TOKENS.now(this.#records, id)], answer };
+    const { id } = stored.token;
+    return { changes: [TOKENS.record(id, stored)], expected: [...expected, TOKENS.now(this.#records, id)], answer };
   }
 
   #tokensOf(user: string): security.Token[] {
@@ -309,7 +309,7 @@ export class MasterAccounts implements Accounts {
     return this.#tokensOf(user).filter(({ session = false }) => session);
   }
 
-  get #records(): RecordBook {
+  get #records(): RecordStore {
     return this.#options.records;
   }
 
@@ -323,7 +323,7 @@ export class MasterAccounts implements Accounts {
   }
 }
 
-function shownUser({ password, user }: security.StoredUser): security.User {
+function publicUser({ password, user }: security.StoredUser): security.User {
   return { ...user, has_password: password !== undefined };
 }
 

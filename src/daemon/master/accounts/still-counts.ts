@@ -1,21 +1,21 @@
 /** Revalidates the caller of a long-lived stream or connection against the current accounts. */
-import { type Caller, isServices } from '../../../security/caller.js';
-import type { RecordBook } from '../registry/record-book.js';
-import { callerOf, isOrphan, isOver, TOKENS, USERS } from './kept-accounts.js';
+import { type Caller, isServicesCaller } from '../../../security/caller.js';
+import type { RecordStore } from '../registry/record-book.js';
+import { callerOfAccount, isOrphanedToken, isTokenExpired, TOKENS, USERS } from './kept-accounts.js';
 
 /** Returns whether the caller's account and credential still exist, have not expired, and grant the same rights. */
-export function stillCounts(records: Pick<RecordBook, 'get'>, caller: Caller, nowMs: number): boolean {
+export function isCallerStillValid(records: Pick<RecordStore, 'get'>, caller: Caller, nowMs: number): boolean {
   const { credential, expiresAtMs, isRoot, level, principal, proof, roles, runAs } = caller;
   if (expiresAtMs !== undefined && nowMs >= expiresAtMs) return false;
   // Principals of --credentials, root and the services have no account.
-  if (level === undefined || isRoot === true || isServices(caller)) return true;
+  if (level === undefined || isRoot === true || isServicesCaller(caller)) return true;
   const user = USERS.find(records, principal ?? '');
   const token = credential === undefined ? undefined : TOKENS.find(records, credential);
-  if (user === undefined || (credential !== undefined && (token === undefined || isOrphan(records, token))))
+  if (user === undefined || (credential !== undefined && (token === undefined || isOrphanedToken(records, token))))
     return false;
   // A ticket may outlive the token that it was issued for.
-  if (token !== undefined && isOver(token.token, nowMs)) return false;
-  const now = callerOf(user, proof);
+  if (token !== undefined && isTokenExpired(token.token, nowMs)) return false;
+  const now = callerOfAccount(user, proof);
   return now?.level === level && areEqual(now.roles, roles) && areEqual(now.runAs, runAs);
 }
 

@@ -7,21 +7,21 @@
  * offline for less than one rotation can therefore always reconnect.
  */
 import { X509Certificate } from 'node:crypto';
-import type { Authority } from '../../../security/certificates/certificate.js';
-import { openKey } from '../../../security/certificates/seal.js';
+import type { CertificateAuthority } from '../../../security/certificates/certificate.js';
+import { unsealKey } from '../../../security/certificates/seal.js';
 import { fingerprintOf } from '../../../security/certificates/verify-node.js';
-import { MOST_VOUCHERS } from '../../../security/certificates/vouchers.js';
+import { MAX_CROSS_SIGNED_CHAIN } from '../../../security/certificates/vouchers.js';
 import type { AuthorityRecord } from '../../../wire/gen/mesoctl-security.js';
 
-export interface AuthorityChain {
+export interface CaChain {
   /** Trusted CA certificates, newest first. */
   readonly authorities: readonly string[];
   /** The CA that signs the masters' node certificates. */
-  readonly ofMasters: Authority;
+  readonly ofMasters: CertificateAuthority;
   /** The CA that signs new agent certificates. Differs from `ofMasters` only during a rotation. */
-  readonly ofAgents: Authority;
+  readonly ofAgents: CertificateAuthority;
   /** The CA that signs the certificates presented to clients: the newest CA, if its predecessor has cross-signed it. */
-  readonly forClients: Authority;
+  readonly forClients: CertificateAuthority;
   /** Cross-signed CA certificates, newest first. */
   readonly vouchers: readonly string[];
 }
@@ -30,10 +30,10 @@ export function fingerprintOfPem(certificate: string): string {
   return fingerprintOf(new X509Certificate(certificate));
 }
 
-const fingerprints = new WeakMap<Authority, string>();
+const fingerprints = new WeakMap<CertificateAuthority, string>();
 
 /** Returns the CA's fingerprint. It is cached because there are few CAs and every agent registration needs one. */
-export function fingerprintOfAuthority(authority: Authority): string {
+export function caFingerprint(authority: CertificateAuthority): string {
   const fingerprint = fingerprints.get(authority) ?? fingerprintOfPem(authority.certificate);
   fingerprints.set(authority, fingerprint);
   return fingerprint;
@@ -43,10 +43,10 @@ export function fingerprintOfAuthority(authority: Authority): string {
  * Returns the certificates of retired CAs, newest first, as far back as each has cross-signed its successor. Clients
  * may still identify this cluster by them.
  */
-export function formerIn(records: ReadonlyMap<string, AuthorityRecord>): readonly string[] {
+export function retiredCaCertificates(records: ReadonlyMap<string, AuthorityRecord>): readonly string[] {
   const former: string[] = [];
   let next = [...records.values()].sort((a, b) => b.created_at - a.created_at)[0];
-  while (next?.voucher !== undefined && former.length < MOST_VOUCHERS) {
+  while (next?.voucher !== undefined && former.length < MAX_CROSS_SIGNED_CHAIN) {
     next = records.get(next.sealed_by ?? '');
     if (next?.retired === true) former.push(next.certificate);
   }
@@ -58,12 +58,12 @@ export function formerIn(records: ReadonlyMap<string, AuthorityRecord>): readonl
  * the active CAs cannot be derived from it: the records come from the cluster that this one was restored from, or this
  * master was offline while its CA was retired.
  */
-export function followChain(records: ReadonlyMap<string, AuthorityRecord>, own: Authority): AuthorityChain | undefined {
+export function resolveCaChain(records: ReadonlyMap<string, AuthorityRecord>, own: CertificateAuthority): CaChain | undefined {
   const keys = new Map([[fingerprintOfPem(own.certificate), own.key]]);
   const inOrder = [...records].sort(([, a], [, b]) => a.created_at - b.created_at);
   for (const [fingerprint, { sealed_by: by, sealed_key: sealed }] of inOrder) {
     const under = by === undefined ? undefined : keys.get(by);
-    const key = under && sealed && openKey(sealed, under);
+    const key = under && sealed && unsealKey(sealed, under);
     if (key !== undefined) keys.set(fingerprint, key);
   }
   const live = inOrder.filter(([, { retired }]) => retired !== true).reverse();

@@ -4,15 +4,15 @@
  */
 import { messageOf } from '../../../base/error.js';
 import type { Logger } from '../../../base/system/logger.js';
-import type { RecordBook } from '../registry/record-book.js';
+import type { RecordStore } from '../registry/record-book.js';
 
 const KIND = 'cluster';
 
-export class ClusterLine {
-  readonly #records: RecordBook;
+export class ClusterIdHistory {
+  readonly #records: RecordStore;
   readonly #logger: Logger;
 
-  constructor(records: RecordBook, logger: Logger) {
+  constructor(records: RecordStore, logger: Logger) {
     this.#records = records;
     this.#logger = logger;
   }

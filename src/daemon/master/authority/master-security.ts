@@ -9,12 +9,12 @@ import { isRejection } from '../../../base/rejection.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { formatAddress, hostAndPort, parseAddress } from '../../../net/address.js';
 import { isWildcard } from '../../../net/ip.js';
-import { addressTowards } from '../../../net/route.js';
+import { sourceAddressFor } from '../../../net/route.js';
 import { RAFT_PORT_OFFSET } from '../../config/load-config.js';
 import type { MasterConfig } from '../../config/master-config.js';
 import { adminCommand } from '../../config/work-dir.js';
-import { joinCluster, namesToAsk } from '../../security/join-cluster.js';
-import { type HeldToken, heldToken } from '../../security/join-token.js';
+import { joinCluster, requestedCertificateNames } from '../../security/join-cluster.js';
+import { type ConfiguredJoinToken, loadJoinToken } from '../../security/join-token.js';
 import { hasKeys, type NodeKeys } from '../../security/key-files.js';
 import { MasterKeys } from '../../security/master-keys.js';
 import { chooseSecurity, type SecurityMode } from '../../security/security-mode.js';
@@ -24,14 +24,14 @@ export interface MasterSecurity {
   readonly keys: MasterKeys;
 }
 
-interface Surroundings {
+interface MasterSecurityDeps {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly signal?: AbortSignal | undefined;
 }
 
 /** Determines the security mode from the flags and the work directory. Throws BAD_INPUT or ADDRESS_NOT_ALLOWED. */
-export function securityOfMaster(config: MasterConfig): SecurityMode {
+export function masterSecurityMode(config: MasterConfig): SecurityMode {
   const { insecure, ip, join, peers = [], raftIp, securityFile, security, token, tokenFile, workDir } = config;
   const enters = token !== undefined || tokenFile !== undefined ? '--token' : securityFile && '--security-file';
   const mode = chooseSecurity({
@@ -64,11 +64,11 @@ export function securityOfMaster(config: MasterConfig): SecurityMode {
  */
 export async function openMasterSecurity(
   config: MasterConfig,
-  { clock, logger, signal }: Surroundings,
+  { clock, logger, signal }: MasterSecurityDeps,
 ): Promise<MasterSecurity | undefined> {
-  const mode = securityOfMaster(config);
+  const mode = masterSecurityMode(config);
   if (mode === 'off') return undefined;
-  const token = config.securityFile === undefined && config.join !== undefined ? heldToken(config) : undefined;
+  const token = config.securityFile === undefined && config.join !== undefined ? loadJoinToken(config) : undefined;
   const join = token && (() => joinMasters(config, token, signal));
   const keys = await MasterKeys.open({ config, clock, join });
   const mesoctl = adminCommand(config.workDir, process.geteuid?.() === 0);
@@ -87,18 +87,18 @@ export async function openMasterSecurity(
 }
 
 /** Obtains node keys from the existing masters, which add this master as a Raft member as soon as it responds. */
-async function joinMasters(config: MasterConfig, token: HeldToken, signal?: AbortSignal): Promise<NodeKeys> {
+async function joinMasters(config: MasterConfig, token: ConfiguredJoinToken, signal?: AbortSignal): Promise<NodeKeys> {
   const member = parseAddress(config.join ?? '');
   if (isRejection(member)) throw new MesoError('BAD_INPUT', `--join: ${member.message}`);
   const http = config.joinHttp ?? formatAddress({ host: member.host, port: member.port - RAFT_PORT_OFFSET });
   const ip = config.raftAdvertiseIp ?? config.advertiseIp ?? config.raftIp;
-  const raftHost = isWildcard(ip) ? await addressTowards(member) : ip;
+  const raftHost = isWildcard(ip) ? await sourceAddressFor(member) : ip;
   return joinCluster({
     masters: [http],
     token,
     request: {
       kind: 'MASTER',
-      names: namesToAsk(config.hostname),
+      names: requestedCertificateNames(config.hostname),
       member_name: config.name,
       raft_address: config.raftPort === 0 ? undefined : hostAndPort(raftHost, config.raftPort),
     },

@@ -4,22 +4,22 @@ import { isRejection } from '../../../base/rejection.js';
 import { encodeProtobuf } from '../../../wire/codec.js';
 import { AuthorityRecord, NodeRecord } from '../../../wire/gen/mesoctl-security.js';
 import { DecodedRecords } from '../registry/decoded-records.js';
-import type { RecordBook, RecordKind, RecordValue } from '../registry/record-book.js';
+import type { RecordStore, RecordKind, RecordValue } from '../registry/record-book.js';
 
-type Shelf = Pick<RecordBook, 'all' | 'get'>;
+type RecordReader = Pick<RecordStore, 'all' | 'get'>;
 
 const NODES = new DecodedRecords(NodeRecord);
 const AUTHORITIES = new DecodedRecords(AuthorityRecord);
 
-export function nodeRecord(records: Shelf, id: string): NodeRecord | undefined {
+export function nodeRecord(records: RecordReader, id: string): NodeRecord | undefined {
   return read(NODES, records.get('node', id));
 }
 
-export function nodeRecords(records: Shelf): ReadonlyMap<string, NodeRecord> {
+export function nodeRecords(records: RecordReader): ReadonlyMap<string, NodeRecord> {
   return readAll(NODES, records, 'node');
 }
 
-export function nodeValue(id: string, record: NodeRecord): RecordValue {
+export function encodeNodeRecord(id: string, record: NodeRecord): RecordValue {
   return { kind: 'node', id, value: encodeProtobuf(NodeRecord, record) };
 }
 
@@ -27,17 +27,17 @@ export function nodeValue(id: string, record: NodeRecord): RecordValue {
  * Returns the CA records by fingerprint. Empty before the first rotation, when the only CA is the one on the masters'
  * disks.
  */
-export function authorityRecords(records: Shelf): ReadonlyMap<string, AuthorityRecord> {
+export function caRecords(records: RecordReader): ReadonlyMap<string, AuthorityRecord> {
   return readAll(AUTHORITIES, records, 'authority');
 }
 
-export function authorityValue(fingerprint: string, record: AuthorityRecord): RecordValue {
+export function encodeCaRecord(fingerprint: string, record: AuthorityRecord): RecordValue {
   return { kind: 'authority', id: fingerprint, value: encodeProtobuf(AuthorityRecord, record) };
 }
 
 function readAll<T extends object>(
   decoded: DecodedRecords<T>,
-  records: Shelf,
+  records: RecordReader,
   kind: RecordKind,
 ): ReadonlyMap<string, T> {
   const all = new Map<string, T>();

@@ -13,23 +13,23 @@ import { isRejection, type Rejection, reject } from '../../../base/rejection.js'
 import { randomUuid } from '../../../base/system/random.js';
 import { splitAddress } from '../../../net/address.js';
 import { AGENT_DNS_NAME, MASTER_DNS_NAMES } from '../../../net/dns-names.js';
-import { isNodeKey, issue, pinOf } from '../../../security/certificates/certificate.js';
-import { isCertificateName, isOfCluster } from '../../../security/certificates/names.js';
-import { nameIn, verifyNode } from '../../../security/certificates/verify-node.js';
-import { vouchersFor } from '../../../security/certificates/vouchers.js';
+import { isNodeKey, issueNodeCertificate, pinOf } from '../../../security/certificates/certificate.js';
+import { isCertificateName, isClusterServerName } from '../../../security/certificates/names.js';
+import { unverifiedNodeName, verifyNode } from '../../../security/certificates/verify-node.js';
+import { crossSignedChainFor } from '../../../security/certificates/vouchers.js';
 import type { NodeName, NodeRole } from '../../../security/identity.js';
 import type { JoinAnswer, JoinRequest, NodeRecord } from '../../../wire/gen/mesoctl-security.js';
 import { MEMBER_NAME } from '../../../wire/validation/extension-call.js';
 import type { MasterKeys } from '../../security/master-keys.js';
 import type { Accounts } from '../accounts/accounts.js';
-import type { RecordBook, RecordValue } from '../registry/record-book.js';
-import { fingerprintOfAuthority } from './authority-chain.js';
-import { nodeRecord, nodeRecords, nodeValue } from './node-records.js';
+import type { RecordStore, RecordValue } from '../registry/record-book.js';
+import { caFingerprint } from './authority-chain.js';
+import { nodeRecord, nodeRecords, encodeNodeRecord } from './node-records.js';
 
-export interface RegistrarOptions {
+export interface CertificateIssuerOptions {
   readonly clock: Clock;
   readonly keys: Pick<MasterKeys, 'authority' | 'authorityOfAgents' | 'ring'>;
-  readonly records: RecordBook;
+  readonly records: RecordStore;
   readonly accounts: Pick<Accounts, 'useJoinToken'>;
   /** Adds a joining master as a Raft member once it is reachable. `address` is the HOST:PORT of its Raft port. */
   expectMaster(name: string, address: string): void;
@@ -39,7 +39,7 @@ export interface RegistrarOptions {
   resolve(host: string): Promise<readonly string[]>;
 }
 
-export interface Applicant {
+export interface CertificateRequester {
   readonly request: JoinRequest;
   /** The remote IP address of the connection. */
   readonly address: string;
@@ -54,62 +54,62 @@ const MAX_NAMES = 16;
  */
 const RESOLVE_MS = 2_000;
 
-export class Registrar {
-  readonly #options: RegistrarOptions;
+export class CertificateIssuer {
+  readonly #options: CertificateIssuerOptions;
 
-  constructor(options: RegistrarOptions) {
+  constructor(options: CertificateIssuerOptions) {
     this.#options = options;
   }
 
-  async join(applicant: Applicant): Promise<JoinAnswer | Rejection> {
-    const { kind, token = '' } = applicant.request;
+  async join(requester: CertificateRequester): Promise<JoinAnswer | Rejection> {
+    const { kind, token = '' } = requester.request;
     const role = kind === 'MASTER' ? 'master' : kind === 'AGENT' ? 'agent' : undefined;
     if (role === undefined) return reject('invalid', 'kind has to be MASTER or AGENT');
-    const wrong = wrongIn(applicant.request);
+    const wrong = validateJoinRequest(requester.request);
     if (wrong !== undefined) return wrong;
     // biome-ignore lint/correctness/useHookAtTopLevel: React has nothing to do with it
     const grant = await this.#options.accounts.useJoinToken(token, role);
     if (isRejection(grant)) return grant;
-    const node: NodeName = { role, id: this.#knownId(applicant.shown, role) ?? randomUuid() };
+    const node: NodeName = { role, id: this.#knownId(requester.shown, role) ?? randomUuid() };
     const { replacesAgent } = grant;
     const takenOver: RecordValue[] =
       replacesAgent === undefined || role !== 'agent'
         ? []
         : [{ kind: 'agent-owner', id: replacesAgent, value: Buffer.from(node.id) }];
-    const answer = await this.#certify(node, applicant, takenOver);
-    const { member_name: name, raft_address: address } = applicant.request;
+    const answer = await this.#certify(node, requester, takenOver);
+    const { member_name: name, raft_address: address } = requester.request;
     if (!isRejection(answer) && role === 'master' && name !== undefined && address !== undefined)
       this.#options.expectMaster(name, address);
     return answer;
   }
 
-  async renew(applicant: Applicant): Promise<JoinAnswer | Rejection> {
+  async renew(requester: CertificateRequester): Promise<JoinAnswer | Rejection> {
     const { clock, keys, records } = this.#options;
-    if (applicant.shown === undefined)
+    if (requester.shown === undefined)
       return reject('unauthenticated', 'A renewal takes the certificate of a node of this cluster');
     const { authorities } = keys.ring.identity;
-    const node = verifyNode(applicant.shown, { authorities, nowMs: clock.now().unixMs, atAnyTime: true });
+    const node = verifyNode(requester.shown, { authorities, nowMs: clock.now().unixMs, atAnyTime: true });
     if (isRejection(node)) return node;
     if (nodeRecord(records, node.id)?.revoked_at !== undefined)
       return reject('forbidden', `The certificate of ${node.role} ${node.id} was revoked`);
-    const wrong = wrongIn(applicant.request);
-    return wrong ?? this.#certify({ role: node.role, id: node.id }, applicant, []);
+    const wrong = validateJoinRequest(requester.request);
+    return wrong ?? this.#certify({ role: node.role, id: node.id }, requester, []);
   }
 
   /**
    * Returns the existing id of a node that rejoins after its CA was retired, provided it has the same key and is not
    * revoked.
    */
-  #knownId(shown: X509Certificate | undefined, role: NodeRole): string | undefined {
-    const name = shown && nameIn(shown);
-    if (shown === undefined || name?.role !== role) return undefined;
+  #knownId(presented: X509Certificate | undefined, role: NodeRole): string | undefined {
+    const name = presented && unverifiedNodeName(presented);
+    if (presented === undefined || name?.role !== role) return undefined;
     const record = nodeRecord(this.#options.records, name.id);
-    return record?.key === pinOf(shown) && record.revoked_at === undefined ? name.id : undefined;
+    return record?.key === pinOf(presented) && record.revoked_at === undefined ? name.id : undefined;
   }
 
   async #certify(
     node: NodeName,
-    { address, request }: Applicant,
+    { address, request }: CertificateRequester,
     more: readonly RecordValue[],
   ): Promise<JoinAnswer | Rejection> {
     const { clock, keys, masters, records } = this.#options;
@@ -118,12 +118,12 @@ export class Registrar {
     const known = records.get('node', node.id);
     const hosts = await this.#hostsAt(address, names);
     // Cluster-internal DNS names are assigned by role and cannot be requested.
-    const own = [address, ...hosts].filter((name) => !isOfCluster(name));
+    const own = [address, ...hosts].filter((name) => !isClusterServerName(name));
     const free = node.role === 'master' ? own : [...new Set([...this.#withoutMasters(own), AGENT_DNS_NAME])];
     const authority = node.role === 'master' ? keys.authority : keys.authorityOfAgents;
     const authorities = [...keys.ring.identity.authorities];
     const nowMs = clock.now().unixMs;
-    const certificate = issue({ authority, publicKey, node, names: free.filter(isCertificateName), nowMs });
+    const certificate = issueNodeCertificate({ authority, publicKey, node, names: free.filter(isCertificateName), nowMs });
     const read = new X509Certificate(certificate);
     const record: NodeRecord = {
       role: node.role === 'master' ? 'MASTER' : 'AGENT',
@@ -131,11 +131,11 @@ export class Registrar {
       hostname: hosts[0],
       address,
       valid_until: Date.parse(read.validTo) / 1000,
-      authority: fingerprintOfAuthority(keys.authorityOfAgents),
+      authority: caFingerprint(keys.authorityOfAgents),
       authorities: authorities.length,
     };
     const result = await records.change(
-      [nodeValue(node.id, record), ...more],
+      [encodeNodeRecord(node.id, record), ...more],
       [{ kind: 'node', id: node.id, value: known }],
     );
     if (!result.ok) return reject('conflict', result.message);
@@ -144,7 +144,7 @@ export class Registrar {
       authorities,
       authority_key: node.role === 'master' ? authority.key : undefined,
       masters: [...(await masters())],
-      vouchers: [...vouchersFor(certificate, keys.ring.identity.vouchers ?? [])],
+      vouchers: [...crossSignedChainFor(certificate, keys.ring.identity.vouchers ?? [])],
     };
   }
 
@@ -168,7 +168,7 @@ export class Registrar {
   }
 }
 
-function wrongIn(request: JoinRequest): Rejection | undefined {
+function validateJoinRequest(request: JoinRequest): Rejection | undefined {
   const { member_name: member, names = [], public_key: key, raft_address: address } = request;
   if (!isNodeKey(key)) return reject('invalid', 'public_key has to be a public key of the curve P-256, in PEM');
   if (member !== undefined && !MEMBER_NAME.test(member)) return reject('invalid', 'member_name is no name of a master');

@@ -17,20 +17,20 @@ import { isCertificateName } from '../../../security/certificates/names.js';
 import type { KeysNotice } from '../../../wire/gen/mesoctl-link.js';
 import type { JoinRequest } from '../../../wire/gen/mesoctl-security.js';
 import type { MasterConfig } from '../../config/master-config.js';
-import { askLeader } from '../../security/ask-leader.js';
+import { requestCertificate } from '../../security/ask-leader.js';
 import type { securePortOf } from '../../security/own-tls.js';
-import { LOOK_INTERVAL_MS } from '../../security/renewal.js';
-import { cleanUpNowAndThen } from '../accounts/clean-up.js';
+import { RENEWAL_CHECK_INTERVAL_MS } from '../../security/renewal.js';
+import { startTokenCleanup } from '../accounts/clean-up.js';
 import { MasterAccounts } from '../accounts/master-accounts.js';
 import { AgentOwners } from '../agent-owners.js';
-import type { AccountDesk } from '../http/account-calls.js';
+import type { AccountServices } from '../http/account-calls.js';
 import type { RaftRegistry } from '../registry/raft-registry.js';
-import { fingerprintOfAuthority } from './authority-chain.js';
-import { AuthorityKeeper } from './authority-keeper.js';
-import { ClusterLine } from './cluster-line.js';
+import { caFingerprint } from './authority-chain.js';
+import { CaManager } from './authority-keeper.js';
+import { ClusterIdHistory } from './cluster-line.js';
 import { type MasterSecurity, openMasterSecurity } from './master-security.js';
 import { nodeRecord } from './node-records.js';
-import { Registrar } from './registrar.js';
+import { CertificateIssuer } from './registrar.js';
 
 /** Target rate of certificate renewals. Each costs a log entry and a signature. */
 const RENEWALS_PER_SECOND = 50;
@@ -47,13 +47,13 @@ export interface SecuredMasterOptions {
 export class SecuredMaster {
   readonly keys: MasterSecurity['keys'];
   readonly accounts: MasterAccounts;
-  readonly registrar: Registrar;
+  readonly registrar: CertificateIssuer;
   readonly owners: AgentOwners;
-  readonly keeper: AuthorityKeeper;
-  readonly line: ClusterLine;
+  readonly keeper: CaManager;
+  readonly line: ClusterIdHistory;
   readonly #mode: MasterSecurity['mode'];
   readonly #options: SecuredMasterOptions;
-  readonly #endings: (() => void)[] = [];
+  readonly #cleanups: (() => void)[] = [];
 
   private constructor({ keys, mode }: MasterSecurity, options: SecuredMasterOptions) {
     this.#options = options;
@@ -63,8 +63,8 @@ export class SecuredMaster {
     this.keys = keys;
     this.accounts = new MasterAccounts({ records, clock, pin: () => pinOf(keys.authority.certificate) });
     this.owners = new AgentOwners(records, logger);
-    this.line = new ClusterLine(records, logger);
-    this.registrar = new Registrar({
+    this.line = new ClusterIdHistory(records, logger);
+    this.registrar = new CertificateIssuer({
       clock,
       keys,
       records,
@@ -81,7 +81,7 @@ export class SecuredMaster {
       masters: async () => (await registry.members()).members.flatMap(({ apiAddress }) => apiAddress ?? []),
       resolve,
     });
-    this.keeper = new AuthorityKeeper({
+    this.keeper = new CaManager({
       clock,
       logger,
       keys,
@@ -91,9 +91,9 @@ export class SecuredMaster {
         return members.filter(({ isConnected, isSelf }) => !isConnected && !isSelf).map(({ name }) => name);
       },
     });
-    this.#endings.push(this.keeper.watch());
+    this.#cleanups.push(this.keeper.watch());
     const nowMs = () => clock.now().unixMs;
-    this.#endings.push(cleanUpNowAndThen({ records, logger, nowMs, isLeading: options.isLeading }));
+    this.#cleanups.push(startTokenCleanup({ records, logger, nowMs, isLeading: options.isLeading }));
     const renewal = setInterval(() => {
       keys.renew().catch((error: unknown) => {
         logger.error({ error: messageOf(error) }, 'the certificate of this master is not renewed');
@@ -102,8 +102,8 @@ export class SecuredMaster {
         this.keeper.finishOutdated().catch((error: unknown) => {
           logger.warn({ error: messageOf(error) }, 'the old authority still counts');
         });
-    }, LOOK_INTERVAL_MS).unref();
-    this.#endings.push(() => clearInterval(renewal));
+    }, RENEWAL_CHECK_INTERVAL_MS).unref();
+    this.#cleanups.push(() => clearInterval(renewal));
   }
 
   /** Resolves to undefined if security is off. Rejects like `openMasterSecurity`. */
@@ -112,7 +112,7 @@ export class SecuredMaster {
     return security && new SecuredMaster(security, options);
   }
 
-  get desk(): AccountDesk {
+  get desk(): AccountServices {
     return { mode: this.#mode, accounts: this.accounts, keys: this.keys.ring };
   }
 
@@ -130,7 +130,7 @@ export class SecuredMaster {
   keysNoticeFor(nodeId: string): KeysNotice | undefined {
     const { records } = this.#options.registry;
     const { authority, authorities } = nodeRecord(records, nodeId) ?? {};
-    const newest = fingerprintOfAuthority(this.keys.authorityOfAgents);
+    const newest = caFingerprint(this.keys.authorityOfAgents);
     const isCurrent = authority === newest && authorities === this.keys.ring.identity.authorities.length;
     if (authority === undefined || isCurrent) return undefined;
     return { within_seconds: records.all('node').size / RENEWALS_PER_SECOND };
@@ -143,7 +143,7 @@ export class SecuredMaster {
   onLeader(address: string | undefined, ownIp: string): void {
     const { logger } = this.#options;
     const entered =
-      address === undefined ? this.keeper.begin().then(() => this.#enterSelf(ownIp)) : this.#enter(address);
+      address === undefined ? this.keeper.begin().then(() => this.#registerSelf(ownIp)) : this.#registerAtLeader(address);
     entered.catch((error: unknown) => {
       logger.info({ leader: address, reason: messageOf(error) }, 'the list of nodes does not have this master yet');
     });
@@ -153,20 +153,20 @@ export class SecuredMaster {
    * Creates this master's node record through a renewal at the leader. A master that bootstrapped or restored its
    * cluster has none.
    */
-  async #enter(leader: string): Promise<void> {
-    if (this.#isEntered) return;
+  async #registerAtLeader(leader: string): Promise<void> {
+    if (this.#hasNodeRecord) return;
     const trust = { role: 'master', keys: this.keys.ring } as const;
-    await askLeader({ masters: [leader], path: '/api/mesoctl/v1/renew', request: this.#request, trust });
+    await requestCertificate({ masters: [leader], path: '/api/mesoctl/v1/renew', request: this.#request, trust });
   }
 
-  async #enterSelf(address: string): Promise<void> {
-    if (this.#isEntered) return;
+  async #registerSelf(address: string): Promise<void> {
+    if (this.#hasNodeRecord) return;
     const shown = new X509Certificate(this.keys.ring.identity.certificate);
     const answer = await this.registrar.renew({ request: this.#request, address, shown });
     if (isRejection(answer)) throw new MesoError('REFUSED', answer.message);
   }
 
-  get #isEntered(): boolean {
+  get #hasNodeRecord(): boolean {
     return nodeRecord(this.#options.registry.records, this.keys.node.id) !== undefined;
   }
 
@@ -175,7 +175,7 @@ export class SecuredMaster {
   }
 
   close(): void {
-    for (const end of this.#endings.splice(0)) end();
+    for (const end of this.#cleanups.splice(0)) end();
   }
 }
 

@@ -4,8 +4,8 @@
  */
 import type { Clock } from '../../../base/clock.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
-import { type Asking, type Authenticator, type Proven, Unproven } from '../../../http/authenticator.js';
-import { type Caller, isServices } from '../../../security/caller.js';
+import { type RequestCredentials, type Authenticator, type AuthenticationOutcome, AuthenticationFailure } from '../../../http/authenticator.js';
+import { type Caller, isServicesCaller } from '../../../security/caller.js';
 
 /** Several times the duration of an election, in ms. */
 const MAX_STALENESS_MS = 15_000;
@@ -35,16 +35,16 @@ export class AccountFreshness {
   /** Returns a rejection if the caller's rights come from an account that may be outdated. */
   check(caller: Caller): Rejection | undefined {
     const since = this.#leaderlessSinceMs;
-    if (since === undefined || caller.level === undefined || caller.isRoot === true || isServices(caller))
+    if (since === undefined || caller.level === undefined || caller.isRoot === true || isServicesCaller(caller))
       return undefined;
     return this.#clock.now().monotonicMs - since > MAX_STALENESS_MS ? STALE : undefined;
   }
 
   /** Returns an authenticator that answers 503 where `check` rejects the caller. */
   guard(inner: Authenticator): Authenticator {
-    const verify = ({ request }: Asking, proven: Proven): Proven => {
-      const stale = proven instanceof Unproven ? undefined : this.check(proven);
-      return stale === undefined || METRICS_PATH.test(request.url ?? '') ? proven : new Unproven(stale, {});
+    const verify = ({ request }: RequestCredentials, proven: AuthenticationOutcome): AuthenticationOutcome => {
+      const stale = proven instanceof AuthenticationFailure ? undefined : this.check(proven);
+      return stale === undefined || METRICS_PATH.test(request.url ?? '') ? proven : new AuthenticationFailure(stale, {});
     };
     return {
       authenticate: (asking, realm) => {

@@ -6,8 +6,8 @@ import type { IncomingMessage } from 'node:http';
 import type { Rejection } from '../../../base/rejection.js';
 import type { Caller } from '../../../security/caller.js';
 import { LocalSessions } from '../../http/callers/local-sessions.js';
-import { Passes } from '../../http/callers/passes.js';
-import type { BrowserReader } from '../../http/callers/request-authenticator.js';
+import { OneTimeTokens } from '../../http/callers/passes.js';
+import type { BrowserAuthenticator } from '../../http/callers/request-authenticator.js';
 import type { Accounts } from '../accounts/accounts.js';
 
 export const LOGIN_PATH = '/api/mesoctl/v1/login';
@@ -22,14 +22,14 @@ const KEY_HEADER = 'mesoctl-key';
 const PASS_LIFE_MS = 30_000;
 const CODE_LIFE_MS = 60_000;
 
-export class Browsers implements BrowserReader {
+export class BrowserSessions implements BrowserAuthenticator {
   readonly #accounts: () => Accounts | undefined;
   /** In-memory sessions of callers without a registry account (`--credentials` principals, local root). */
   readonly local = new LocalSessions();
   /** One-time tokens, each of which authorizes one download or WebSocket. */
-  readonly passes = new Passes(PASS_LIFE_MS);
+  readonly passes = new OneTimeTokens(PASS_LIFE_MS);
   /** One-time sign-in codes requested by `mesoctl ui`. */
-  readonly codes = new Passes(CODE_LIFE_MS);
+  readonly codes = new OneTimeTokens(CODE_LIFE_MS);
 
   /** `accounts` returns undefined if the cluster has no accounts or they are not available yet. */
   constructor(accounts: () => Accounts | undefined) {
@@ -37,7 +37,7 @@ export class Browsers implements BrowserReader {
   }
 
   session({ headers }: Pick<IncomingMessage, 'headers'>, nowMs: number): Caller | Rejection | undefined {
-    const secret = secretOf(headers.cookie);
+    const secret = sessionSecretOf(headers.cookie);
     const key = headers[KEY_HEADER];
     if (secret === undefined || typeof key !== 'string') return undefined;
     return this.local.find(secret, key, nowMs) ?? this.#accounts()?.checkSession(secret, key, nowMs);
@@ -54,14 +54,14 @@ export class Browsers implements BrowserReader {
 }
 
 /** Extracts the session secret from a `Cookie` header. */
-export function secretOf(cookies = ''): string | undefined {
+export function sessionSecretOf(cookies = ''): string | undefined {
   const pairs = cookies.split(';').map((cookie) => cookie.trim().split('=', 2));
   const [, secret] = [SAFE_COOKIE, PLAIN_COOKIE].flatMap((name) => pairs.find(([key]) => key === name) ?? []);
   return secret;
 }
 
 /** Builds the `Set-Cookie` value for a session. An undefined secret deletes the cookie. */
-export function cookieOf(secret: string | undefined, isEncrypted: boolean): string {
+export function sessionCookie(secret: string | undefined, isEncrypted: boolean): string {
   const [name, safety] = isEncrypted ? [SAFE_COOKIE, ' Secure;'] : [PLAIN_COOKIE, ''];
   return `${name}=${secret ?? ''}; Path=/;${safety} HttpOnly; SameSite=Strict${secret === undefined ? '; Max-Age=0' : ''}`;
 }

@@ -6,23 +6,23 @@ import type { Clock } from '../../../base/clock.js';
 import { MesoError, messageOf } from '../../../base/error.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import type { Logger } from '../../../base/system/logger.js';
-import { type Authenticator, type Proven, Unproven } from '../../../http/authenticator.js';
-import { Guesses, WAIT_SECONDS } from '../../../http/guesses.js';
+import { type Authenticator, type AuthenticationOutcome, AuthenticationFailure } from '../../../http/authenticator.js';
+import { LoginRateLimiter, LOGIN_RETRY_AFTER_SECONDS } from '../../../http/guesses.js';
 import type { Address } from '../../../net/address.js';
 import type { KeyRing } from '../../../net/key-ring.js';
-import { type Caller, NOBODY, SERVICES_PRINCIPAL } from '../../../security/caller.js';
-import type { CramAnswer } from '../../../security/tokens/cram-md5.js';
+import { type Caller, ANONYMOUS_CALLER, SERVICES_PRINCIPAL } from '../../../security/caller.js';
+import type { CramResponse } from '../../../security/tokens/cram-md5.js';
 import type { AuthenticationConfig } from '../../config/authentication-flags.js';
 import { type Credentials, readCredentials } from '../../http/callers/credentials.js';
-import { RequestAuthenticator, readInTurn, type TokenReader } from '../../http/callers/request-authenticator.js';
+import { RequestAuthenticator, verifyTokenWithAny, type TokenVerifier } from '../../http/callers/request-authenticator.js';
 import type { Accounts } from '../accounts/accounts.js';
 import { AccountFreshness } from './account-freshness.js';
-import { Browsers } from './browsers.js';
-import { OpenClients } from './open-clients.js';
+import { BrowserSessions } from './browsers.js';
+import { InsecureClientTracker } from './open-clients.js';
 import { chooseDriverMode, chooseRealmModes, type DriverMode } from './realm-modes.js';
-import { openSessionAt } from './session-elsewhere.js';
+import { openSessionAtLeader } from './session-elsewhere.js';
 
-export interface DoormanOptions {
+export interface MasterAuthenticatorOptions {
   readonly config: AuthenticationConfig;
   readonly security: 'off' | 'optional' | 'required';
   readonly clock: Clock;
@@ -36,23 +36,23 @@ export interface SecuredCluster {
   leaderElsewhere(): Address | undefined;
 }
 
-export class Doorman {
+export class MasterAuthenticator {
   readonly clock: Clock;
-  readonly guesses = new Guesses();
+  readonly guesses = new LoginRateLimiter();
   readonly freshness: AccountFreshness;
-  readonly browsers = new Browsers(() => this.#cluster?.accounts);
+  readonly browsers = new BrowserSessions(() => this.#cluster?.accounts);
   /** Authenticates HTTP requests. Undefined if authentication is disabled in all realms. */
   readonly authenticator: Authenticator | undefined;
   /** Tracks unauthenticated and plaintext clients. Defined only under `--security optional`. */
-  readonly openClients: OpenClients | undefined;
+  readonly openClients: InsecureClientTracker | undefined;
   readonly driverMode: DriverMode;
   readonly #credentials: Credentials | undefined;
   readonly #requests: RequestAuthenticator | undefined;
   #cluster: SecuredCluster | undefined;
-  readonly #tokens: TokenReader[] = [];
+  readonly #tokens: TokenVerifier[] = [];
 
   /** Throws BAD_INPUT if the authentication flags or the credentials file are invalid. */
-  constructor({ clock, config, logger, security }: DoormanOptions) {
+  constructor({ clock, config, logger, security }: MasterAuthenticatorOptions) {
     this.clock = clock;
     this.freshness = new AccountFreshness(clock);
     const modes = chooseRealmModes(config, security);
@@ -79,7 +79,7 @@ export class Doorman {
       browsers: this.browsers,
     });
     this.#requests = authenticator;
-    this.openClients = security === 'optional' ? new OpenClients(authenticator, clock) : undefined;
+    this.openClients = security === 'optional' ? new InsecureClientTracker(authenticator, clock) : undefined;
     this.authenticator = this.freshness.guard(this.openClients ?? authenticator);
   }
 
@@ -88,16 +88,16 @@ export class Doorman {
   }
 
   /** Enables account and token authentication. Called once, when the keys have been loaded. */
-  know(cluster: SecuredCluster, tokens: readonly TokenReader[]): void {
+  attachCluster(cluster: SecuredCluster, tokens: readonly TokenVerifier[]): void {
     this.#cluster = cluster;
     this.#tokens.push(...tokens);
   }
 
   /** Authenticates a request to the services port as one to the extension API. */
-  async authenticateElsewhere(authorization: string | undefined, remoteIp: string): Promise<Proven> {
-    const proven = (await this.#requests?.authenticateHeader(authorization, remoteIp, 'extension')) ?? NOBODY;
-    const stale = proven instanceof Unproven ? undefined : this.freshness.check(proven);
-    return stale === undefined ? proven : new Unproven(stale, {});
+  async authenticateElsewhere(authorization: string | undefined, remoteIp: string): Promise<AuthenticationOutcome> {
+    const proven = (await this.#requests?.authenticateHeader(authorization, remoteIp, 'extension')) ?? ANONYMOUS_CALLER;
+    const stale = proven instanceof AuthenticationFailure ? undefined : this.freshness.check(proven);
+    return stale === undefined ? proven : new AuthenticationFailure(stale, {});
   }
 
   async checkPassword(user: string, password: string): Promise<Caller | Rejection> {
@@ -106,16 +106,16 @@ export class Doorman {
   }
 
   /** Verifies a legacy driver's CRAM-MD5 response against --credentials or a driver token. */
-  checkAnswer(answer: CramAnswer, remoteIp: string): Caller | Rejection {
+  checkAnswer(answer: CramResponse, remoteIp: string): Caller | Rejection {
     const { principal } = answer;
     const nowMs = this.clock.now().unixMs;
     if (!this.guesses.admits(principal, remoteIp, nowMs))
-      return reject('too-many', `Too many wrong secrets: wait ${WAIT_SECONDS} s`);
+      return reject('too-many', `Too many wrong secrets: wait ${LOGIN_RETRY_AFTER_SECONDS} s`);
     const found: Caller | Rejection =
-      this.#credentials?.gave(answer) === true
+      this.#credentials?.verifiesCramResponse(answer) === true
         ? { proof: 'credentials', principal }
         : (this.#cluster?.accounts.checkAnswer(answer, nowMs) ?? NOT_LISTED);
-    if (!isRejection(found) || found.code === 'unavailable') this.guesses.forgive(principal, remoteIp);
+    if (!isRejection(found) || found.code === 'unavailable') this.guesses.recordSuccess(principal, remoteIp);
     return found;
   }
 
@@ -131,7 +131,7 @@ export class Doorman {
   }
 
   async readToken(text: string, nowMs: number): Promise<Caller | Rejection> {
-    const found = await readInTurn(this.#tokens, text, nowMs);
+    const found = await verifyTokenWithAny(this.#tokens, text, nowMs);
     return this.#ifFresh(found ?? reject('unauthenticated', 'That is no access token: mct_...'));
   }
 
@@ -144,7 +144,7 @@ export class Doorman {
     const { accounts, keys, leaderElsewhere } = this.#cluster ?? {};
     if (accounts === undefined || keys === undefined) return WRONG;
     const leader = leaderElsewhere?.();
-    if (leader !== undefined) return openSessionAt(leader, caller, { keys, nowMs: this.clock.now().unixMs });
+    if (leader !== undefined) return openSessionAtLeader(leader, caller, { keys, nowMs: this.clock.now().unixMs });
     try {
       return await accounts.openSession(caller.principal ?? '', caller.credential);
     } catch (error) {

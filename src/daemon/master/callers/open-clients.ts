@@ -8,12 +8,12 @@
 import type { Socket } from 'node:net';
 import type { Clock } from '../../../base/clock.js';
 import type { Realm } from '../../../http/access.js';
-import { type Asking, type Authenticator, type Proven, Unproven } from '../../../http/authenticator.js';
+import { type RequestCredentials, type Authenticator, type AuthenticationOutcome, AuthenticationFailure } from '../../../http/authenticator.js';
 import { isEncrypted } from '../../../net/peer.js';
 import type { OpenClient } from '../../../wire/gen/mesoctl-security.js';
 
 /** How long a client stays listed after its last insecure request. */
-const REMEMBERED_MS = 24 * 3_600_000;
+const RETENTION_MS = 24 * 3_600_000;
 const MAX_CLIENTS = 10_000;
 const MAX_LISTED = 100;
 const MAX_WHAT = 200;
@@ -23,7 +23,7 @@ const MAX_CONNECTIONS = 16;
 type Connection = Pick<Socket, 'destroyed'>;
 
 /** A request or connection that the master accepted. */
-export interface Visit {
+export interface AcceptedRequest {
   readonly remoteIp: string;
   readonly what: string;
   readonly connection: Connection;
@@ -31,18 +31,18 @@ export interface Visit {
   readonly authenticated: boolean;
 }
 
-interface Visitor {
+interface TrackedClient {
   readonly client: OpenClient;
   /** Expiry time of the entry, in Unix ms. It is retained beyond that while one of its connections is open. */
   readonly untilMs: number;
   readonly connections: readonly Connection[];
 }
 
-export class OpenClients implements Authenticator {
+export class InsecureClientTracker implements Authenticator {
   readonly #inner: Authenticator;
   readonly #clock: Clock;
   /** Insecure clients by address and request, least recently seen first. */
-  readonly #visitors = new Map<string, Visitor>();
+  readonly #clients = new Map<string, TrackedClient>();
 
   constructor(inner: Authenticator, clock: Clock) {
     this.#inner = inner;
@@ -53,7 +53,7 @@ export class OpenClients implements Authenticator {
     this.#inner.onConnection?.(socket);
   }
 
-  authenticate(asking: Asking, realm: Exclude<Realm, 'open'>): Proven | Promise<Proven> {
+  authenticate(asking: RequestCredentials, realm: Exclude<Realm, 'open'>): AuthenticationOutcome | Promise<AuthenticationOutcome> {
     const proven = this.#inner.authenticate(asking, realm);
     return proven instanceof Promise
       ? proven.then((late) => this.#note(asking, realm, late))
@@ -63,15 +63,15 @@ export class OpenClients implements Authenticator {
   /** Returns the 100 most recent clients, newest first, and the total count. */
   list(): { readonly clients: readonly OpenClient[]; readonly total: number } {
     const { unixMs } = this.#clock.now();
-    for (const [key, visitor] of this.#visitors)
-      if (visitor.untilMs <= unixMs && !isHere(visitor)) this.#visitors.delete(key);
-    const clients = [...this.#visitors.values()].slice(-MAX_LISTED).reverse();
-    return { clients: clients.map(({ client }) => client), total: this.#visitors.size };
+    for (const [key, visitor] of this.#clients)
+      if (visitor.untilMs <= unixMs && !hasOpenConnection(visitor)) this.#clients.delete(key);
+    const clients = [...this.#clients.values()].slice(-MAX_LISTED).reverse();
+    return { clients: clients.map(({ client }) => client), total: this.#clients.size };
   }
 
-  #note({ remoteIp, request }: Asking, realm: Realm, proven: Proven): Proven {
+  #note({ remoteIp, request }: RequestCredentials, realm: Realm, proven: AuthenticationOutcome): AuthenticationOutcome {
     // A client that is already rejected is not affected by requiring security.
-    if (proven instanceof Unproven) return proven;
+    if (proven instanceof AuthenticationFailure) return proven;
     const { method = '', socket, url = '' } = request;
     const what = realm === 'agents' ? 'link of an agent' : `${method} ${url.replace(/\?.*/s, '')}`.slice(0, MAX_WHAT);
     const authenticated = proven.proof !== 'none';
@@ -79,26 +79,26 @@ export class OpenClients implements Authenticator {
     return proven;
   }
 
-  note({ authenticated, connection, encrypted, remoteIp, what }: Visit): void {
+  note({ authenticated, connection, encrypted, remoteIp, what }: AcceptedRequest): void {
     const key = `${remoteIp} ${what}`;
-    const former = this.#visitors.get(key);
+    const former = this.#clients.get(key);
     const { unixMs } = this.#clock.now();
     if (encrypted && authenticated) {
-      if (former !== undefined) this.#visitors.set(key, { ...former, untilMs: unixMs });
+      if (former !== undefined) this.#clients.set(key, { ...former, untilMs: unixMs });
       return;
     }
     const others = former?.connections.filter((one) => one !== connection && !one.destroyed) ?? [];
     const requests = Number(former?.client.requests ?? 0) + 1;
-    this.#visitors.delete(key);
-    this.#visitors.set(key, {
+    this.#clients.delete(key);
+    this.#clients.set(key, {
       client: { address: remoteIp, what, seen_at: unixMs / 1000, encrypted, authenticated, requests },
-      untilMs: unixMs + REMEMBERED_MS,
+      untilMs: unixMs + RETENTION_MS,
       connections: [...others.slice(1 - MAX_CONNECTIONS), connection],
     });
-    if (this.#visitors.size > MAX_CLIENTS) this.#visitors.delete(this.#visitors.keys().next().value as string);
+    if (this.#clients.size > MAX_CLIENTS) this.#clients.delete(this.#clients.keys().next().value as string);
   }
 }
 
-function isHere({ connections }: Visitor): boolean {
+function hasOpenConnection({ connections }: TrackedClient): boolean {
   return connections.some(({ destroyed }) => !destroyed);
 }

@@ -4,9 +4,9 @@
  */
 import { MesoError } from '../../../base/error.js';
 import type { AuthenticationConfig } from '../../config/authentication-flags.js';
-import type { AskedRealm, RealmMode } from '../../http/callers/request-authenticator.js';
+import type { AuthenticatedRealm, RealmMode } from '../../http/callers/request-authenticator.js';
 
-export type RealmModes = Readonly<Record<AskedRealm, RealmMode>>;
+export type RealmModes = Readonly<Record<AuthenticatedRealm, RealmMode>>;
 export type DriverMode = RealmMode | 'checked';
 
 /**

@@ -1,17 +1,17 @@
 /** Schedules the revalidation of callers that hold long-lived streams or connections. */
 
 /** Polling interval. Polling is needed because tokens expire without any registry change. */
-const REVIEW_MS = 1_000;
+const REVALIDATION_INTERVAL_MS = 1_000;
 
 interface Accounts {
   /** Calls back when accounts or tokens change. */
   onChange(listener: () => void): () => void;
 }
 
-/** Calls `review` on every account change and once per second. Returns a function that stops both. */
-export function reviewNowAndThen(accounts: Accounts, review: () => void): () => void {
-  const stop = accounts.onChange(review);
-  const timer = setInterval(review, REVIEW_MS).unref();
+/** Calls `revalidate` on every account change and once per second. Returns a function that stops both. */
+export function startRevalidation(accounts: Accounts, revalidate: () => void): () => void {
+  const stop = accounts.onChange(revalidate);
+  const timer = setInterval(revalidate, REVALIDATION_INTERVAL_MS).unref();
   return () => {
     clearInterval(timer);
     stop();

@@ -1,12 +1,12 @@
 /** The master's side of the access control of its services process: the same authenticator, rules and audit log as on the master's own port. */
 import type { AccessRequest, AccessSettings, AccessUpdate } from '../../../client/services-access-channel.js';
 import type { Auditor } from '../../../http/audit/auditor.js';
-import { Unproven } from '../../../http/authenticator.js';
+import { AuthenticationFailure } from '../../../http/authenticator.js';
 import type { MasterConfig } from '../../config/master-config.js';
 import type { SecurityMode } from '../../security/security-mode.js';
-import type { RecordBook } from '../registry/record-book.js';
-import type { Doorman } from './doorman.js';
-import { rulesOf } from './rules-of.js';
+import type { RecordStore } from '../registry/record-book.js';
+import type { MasterAuthenticator } from './doorman.js';
+import { approverOptionsOf } from './rules-of.js';
 
 export interface ServicesAccess {
   readonly settings: AccessSettings;
@@ -19,16 +19,16 @@ export interface ServicesAccess {
 interface MasterContext {
   readonly config: MasterConfig;
   readonly security: SecurityMode;
-  readonly doorman: Pick<Doorman, 'authenticateElsewhere'>;
+  readonly doorman: Pick<MasterAuthenticator, 'authenticateElsewhere'>;
 }
 
 export function createServicesAccess(
   { config, doorman, security }: MasterContext,
   auditor: Auditor | undefined,
-  records: Pick<RecordBook, 'onChange'>,
+  records: Pick<RecordStore, 'onChange'>,
 ): ServicesAccess {
   return {
-    settings: { rules: rulesOf(config, security), member: config.name, hasAuditLog: auditor !== undefined },
+    settings: { rules: approverOptionsOf(config, security), member: config.name, hasAuditLog: auditor !== undefined },
     async handle(request) {
       if (request.kind === 'audit') {
         auditor?.append(request.line);
@@ -36,7 +36,7 @@ export function createServicesAccess(
       }
       const proven = await doorman.authenticateElsewhere(request.authorization, request.remoteIp);
       const result =
-        proven instanceof Unproven
+        proven instanceof AuthenticationFailure
           ? { code: proven.rejection.code, message: proven.rejection.message, headers: proven.headers }
           : { caller: proven };
       return { kind: 'authenticated', number: request.number, result };

@@ -1,36 +1,36 @@
 /** Gives the web UI backend access to the cluster through tickets, which this master issues for each signed-in user. */
 import type { Clock } from '../../../base/clock.js';
 import { bearer } from '../../../client/access.js';
-import type { Shown } from '../../../client/renewed-access.js';
+import type { ExpiringAuthorization } from '../../../client/renewed-access.js';
 import type { KeyRing } from '../../../net/key-ring.js';
 import type { Caller } from '../../../security/caller.js';
 import type { Approver } from '../../../security/rules/approver.js';
-import { issueTicket, MASTERS } from '../../../security/tickets/tickets.js';
-import { stillCounts } from '../accounts/still-counts.js';
-import { sightOf } from '../core/validation/rights.js';
-import type { RecordBook } from '../registry/record-book.js';
-import type { TabAccess } from '../views/tab-access.js';
+import { issueTicket, MASTERS_AUDIENCE } from '../../../security/tickets/tickets.js';
+import { isCallerStillValid } from '../accounts/still-counts.js';
+import { visibilityKeyOf } from '../core/validation/rights.js';
+import type { RecordStore } from '../registry/record-book.js';
+import type { WebUiAccess } from '../views/tab-access.js';
 
-export interface TabAccessParts {
+export interface WebUiAccessDeps {
   readonly approver: Approver;
   readonly keys: Pick<KeyRing, 'identity'>;
-  readonly records: Pick<RecordBook, 'get' | 'onChange'>;
+  readonly records: Pick<RecordStore, 'get' | 'onChange'>;
   readonly clock: Clock;
 }
 
-export function createTabAccess({ approver, clock, keys, records }: TabAccessParts): TabAccess {
+export function createWebUiAccess({ approver, clock, keys, records }: WebUiAccessDeps): WebUiAccess {
   return {
     get authorities() {
       return keys.identity.authorities;
     },
-    async ticketFor(caller: Caller, agentId = MASTERS): Promise<Shown> {
+    async ticketFor(caller: Caller, agentId = MASTERS_AUDIENCE): Promise<ExpiringAuthorization> {
       const { identity } = keys;
       const nowMs = clock.now().unixMs;
       const { expiresAtMs, ticket } = await issueTicket(caller, { audience: agentId, identity, nowMs });
       return { authorization: bearer(ticket), expiresAt: expiresAtMs / 1000 };
     },
-    sightOf: (caller) => sightOf(approver, caller),
-    stillCounts: (caller) => stillCounts(records, caller, clock.now().unixMs),
+    sightOf: (caller) => visibilityKeyOf(approver, caller),
+    isStillValid: (caller) => isCallerStillValid(records, caller, clock.now().unixMs),
     onChange: (listener) =>
       records.onChange((changed) => {
         if (changed.some(({ kind }) => kind === 'user' || kind === 'token')) listener();

@@ -4,8 +4,8 @@
 import { isRejection, type Rejection } from '../../../base/rejection.js';
 import type { KeyRing } from '../../../net/key-ring.js';
 import type { Caller } from '../../../security/caller.js';
-import { isTicket, MASTERS, readTicket } from '../../../security/tickets/tickets.js';
-import type { TokenReader } from '../../http/callers/request-authenticator.js';
+import { isTicket, MASTERS_AUDIENCE, verifyTicket } from '../../../security/tickets/tickets.js';
+import type { TokenVerifier } from '../../http/callers/request-authenticator.js';
 import type { Accounts } from '../accounts/accounts.js';
 
 export interface TokenReaderOptions {
@@ -13,13 +13,13 @@ export interface TokenReaderOptions {
   readonly keys: Pick<KeyRing, 'identity'>;
 }
 
-export function createTokenReaders({ accounts, keys }: TokenReaderOptions): readonly TokenReader[] {
+export function createTokenReaders({ accounts, keys }: TokenReaderOptions): readonly TokenVerifier[] {
   return [
     (text, nowMs) => (text.startsWith('mct_') ? accounts.checkToken(text, nowMs) : undefined),
     (text, nowMs) => {
       const { authorities, revoked } = keys.identity;
       if (!isTicket(text)) return undefined;
-      return readTicket(text, { audience: MASTERS, nowMs, authorities, revoked }).then((caller) =>
+      return verifyTicket(text, { audience: MASTERS_AUDIENCE, nowMs, authorities, revoked }).then((caller) =>
         isRejection(caller) ? caller : withCurrentAccount(accounts, caller, nowMs),
       );
     },

@@ -27,14 +27,14 @@ export const MIN_GRACE_MS = 60_000;
  * Delay before rescinding offers that may not have reached a driver. Rescinding at once would invalidate replies to
  * those that did arrive.
  */
-export const DOUBTED_OFFER_MS = 10_000;
+export const UNCONFIRMED_OFFER_TIMEOUT_MS = 10_000;
 
 /** `Filters.refuse_seconds` when unset or negative, and its cap (docs/protocol.md#offers-and-filters). */
 export const DEFAULT_REFUSE_SECONDS = 5;
 export const MAX_REFUSE_SECONDS = 365 * 24 * 3600;
 
 /** Capacity of each of a framework's two call histories, one for successful calls and one for failed calls. */
-export const MAX_CALLS_REMEMBERED = 100;
+export const MAX_CALL_LOG_ENTRIES = 100;
 
 /** Longest failover_timeout that is honoured: a duration is 64-bit nanoseconds (docs/protocol.md#subscribing). */
 export const MAX_FAILOVER_TIMEOUT_SECONDS = 9_223_372_036;
@@ -74,7 +74,7 @@ export const ALLOCATION_BUDGET = 50_000;
  * allocation slice costs many times more than the events, so in a large cluster pongs alone would outpace the master.
  * This budget still yields about 40 offers.
  */
-export const CROWDED_STEP = { events: 64, allocationBudget: 10_000 };
+export const BUSY_STEP = { events: 64, allocationBudget: 10_000 };
 
 /** Maximum number of tasks in one ReconcileTasks message, which limits the size of a link record. */
 export const MAX_TASKS_PER_RECONCILE = 1000;

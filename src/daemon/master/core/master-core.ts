@@ -7,24 +7,24 @@ import { assert, unreachable } from '../../../base/assert.js';
 import type { Instant } from '../../../base/clock.js';
 import type { Core } from '../../../base/core.js';
 import { handleLinkClosed } from './agents/connection.js';
-import { settleDrains } from './agents/drain.js';
+import { completeDrains } from './agents/drain.js';
 import { handleAgentFrame } from './agents/frames.js';
 import { DEFAULT_STEP_BUDGET } from './limits.js';
 import type { MasterView } from './model/view.js';
 import { allocateSlice } from './offers/allocate.js';
 import { handleOperatorCall } from './operators/calls.js';
 import { handleExtensionCall } from './operators/extension-calls.js';
-import { handleOperatorClosed, handleOperatorSubscribe, welcomeOperators } from './operators/subscribers.js';
+import { handleOperatorClosed, handleOperatorSubscribe, sendOperatorSnapshots } from './operators/subscribers.js';
 import type { MasterCoreOptions } from './options.js';
 import type { MasterEffect, MasterEvent } from './protocol.js';
-import { viewOf } from './read/view-of.js';
+import { createMasterView } from './read/view-of.js';
 import { handleElected } from './registry/election.js';
 import { handleSchedulerCall } from './schedulers/calls.js';
-import { handleDeactivated, handleGap } from './schedulers/drivers.js';
+import { handleDriverDeactivated, handleDriverMessageLoss } from './schedulers/drivers.js';
 import { handleMalformedCall } from './schedulers/refuse-call.js';
-import { handleBacklog, handleClosed, handleSubscribe } from './schedulers/subscribe.js';
+import { handleSchedulerBacklog, handleSchedulerClosed, handleSubscribe } from './schedulers/subscribe.js';
 import { Context } from './step/context.js';
-import { closeEvent } from './tell/broadcast.js';
+import { flushBatch } from './tell/broadcast.js';
 import { handleWatch, handleWatchBacklog, handleWatchClosed } from './watchers/subscribe.js';
 
 const BEFORE_ELECTION: ReadonlySet<MasterEvent['kind']> = new Set<MasterEvent['kind']>([
@@ -52,7 +52,7 @@ class MasterSteps implements MasterCore {
   constructor(options: MasterCoreOptions) {
     this.#context = new Context(options);
     this.#stepBudget = options.stepBudget ?? DEFAULT_STEP_BUDGET;
-    this.view = viewOf(this.#context, options);
+    this.view = createMasterView(this.#context, options);
   }
 
   step(events: readonly MasterEvent[], now: Instant): readonly MasterEffect[] {
@@ -61,10 +61,10 @@ class MasterSteps implements MasterCore {
     for (const event of events) this.#handle(event);
     this.#runTimers(now.monotonicMs);
     const hasJobs = context.jobs.run(this.#stepBudget);
-    settleDrains(context);
+    completeDrains(context);
     const hasOffers = allocateSlice(context, events.length);
-    for (const audience of context.watchers.audiences) closeEvent(audience);
-    welcomeOperators(context);
+    for (const audience of context.watchers.audiences) flushBatch(audience);
+    sendOperatorSnapshots(context);
     this.#hasMore = hasJobs || hasOffers;
     if (this.#hasMore) context.outbox.push({ type: 'now', kind: 'continue' });
     return context.outbox.take();
@@ -102,16 +102,16 @@ class MasterSteps implements MasterCore {
         handleMalformedCall(context, event.call, event.rejection);
         break;
       case 'scheduler-closed':
-        handleClosed(context, event.connectionId, event.overflow ?? false);
+        handleSchedulerClosed(context, event.connectionId, event.overflow ?? false);
         break;
       case 'scheduler-backlog':
-        handleBacklog(context, event.connectionId, event.high);
+        handleSchedulerBacklog(context, event.connectionId, event.high);
         break;
       case 'driver-deactivated':
-        handleDeactivated(context, event.connectionId);
+        handleDriverDeactivated(context, event.connectionId);
         break;
       case 'driver-gap':
-        handleGap(context, event.connectionId);
+        handleDriverMessageLoss(context, event.connectionId);
         break;
       case 'operator-subscribe':
         handleOperatorSubscribe(context, event);

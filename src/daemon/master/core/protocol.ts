@@ -20,7 +20,7 @@ export type RequestId = number;
 export type ConnectionId = number;
 
 /** Additional subscription fields of a legacy scheduler driver. */
-export interface DriverClaim {
+export interface DriverSubscription {
   /** The driver's UPID, `id@ip:port`. */
   readonly pid: string;
   /**
@@ -39,7 +39,7 @@ export type MasterEvent =
       readonly streamId: string;
       readonly caller: Caller;
       readonly call: scheduler.Call;
-      readonly driver?: DriverClaim | undefined;
+      readonly driver?: DriverSubscription | undefined;
     }
   /** A scheduler call other than SUBSCRIBE. `streamId` is the raw Mesos-Stream-Id header. */
   | {

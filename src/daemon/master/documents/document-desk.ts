@@ -4,61 +4,61 @@
  * arrived.
  */
 import type { BodyPart } from '../../../http/body-parts.js';
-import { Draft } from './draft.js';
-import { PieceStore, type PieceStoreLimits } from './piece-store.js';
-import { Turn } from './turn.js';
+import { ResponseBuilder } from './draft.js';
+import { ChunkCache, type ChunkCacheLimits } from './piece-store.js';
+import { TimeSlice } from './turn.js';
 
 /** Time budget per event-loop tick, in ms. */
-const TURN_MS = 4;
+const TIME_SLICE_MS = 4;
 
 /**
  * An incremental renderer. Before its first `yield` it captures what it needs from the cluster, within one tick. The
  * rest runs over many ticks while the cluster changes, so it must use only the captured immutable values. It yields
  * wherever it can pause.
  */
-export type Writing = Generator<void, readonly BodyPart[], void>;
-export type Write = (draft: Draft) => readonly BodyPart[] | Writing;
+export type IncrementalRender = Generator<void, readonly BodyPart[], void>;
+export type RenderFunction = (draft: ResponseBuilder) => readonly BodyPart[] | IncrementalRender;
 
 /** Grants event-loop ticks in FIFO order to all concurrent renders, across caches. */
-class Line {
+class TickQueue {
   #last: Promise<void> = Promise.resolve();
 
-  nextTurn(): Promise<void> {
+  nextTick(): Promise<void> {
     this.#last = this.#last.then(() => new Promise((resolve) => setImmediate(resolve)));
     return this.#last;
   }
 }
 
-export class DocumentDesk {
-  readonly #store: PieceStore;
-  readonly #line: Line;
+export class ResponseCache {
+  readonly #store: ChunkCache;
+  readonly #ticks: TickQueue;
   /** Renders that have not captured the state yet, by name. New requests can still share them. */
   readonly #awaited = new Map<string, Promise<readonly BodyPart[]>>();
   /** The latest unfinished render for each name. */
-  readonly #underWay = new Map<string, Promise<unknown>>();
+  readonly #inProgress = new Map<string, Promise<unknown>>();
 
-  constructor(limits?: PieceStoreLimits, line = new Line()) {
-    this.#store = new PieceStore(limits);
-    this.#line = line;
+  constructor(limits?: ChunkCacheLimits, line = new TickQueue()) {
+    this.#store = new ChunkCache(limits);
+    this.#ticks = line;
   }
 
   /** Creates an instance with its own cache that shares this one's tick queue. */
-  beside(limits: PieceStoreLimits): DocumentDesk {
-    return new DocumentDesk(limits, this.#line);
+  createSibling(limits: ChunkCacheLimits): ResponseCache {
+    return new ResponseCache(limits, this.#ticks);
   }
 
   /**
    * Renders a document, sharing the result among requests with the same `name`. `write` is retried until an attempt
    * completes.
    */
-  ask(name: string, write: Write): Promise<readonly BodyPart[]> {
+  ask(name: string, write: RenderFunction): Promise<readonly BodyPart[]> {
     const shared = this.#awaited.get(name);
     if (shared !== undefined) return shared;
-    const made = this.#write(name, write, this.#underWay.get(name));
+    const made = this.#write(name, write, this.#inProgress.get(name));
     this.#awaited.set(name, made);
-    this.#underWay.set(name, made);
+    this.#inProgress.set(name, made);
     const forget = () => {
-      if (this.#underWay.get(name) === made) this.#underWay.delete(name);
+      if (this.#inProgress.get(name) === made) this.#inProgress.delete(name);
     };
     made.then(forget, forget);
     return made;
@@ -67,8 +67,8 @@ export class DocumentDesk {
   /**
    * Renders the current state synchronously, with no time limit. Use it only right after a render has warmed the cache.
    */
-  takeNow(write: (draft: Draft) => readonly BodyPart[]): readonly BodyPart[] {
-    return write(new Draft(this.#store, new Turn(Number.POSITIVE_INFINITY)));
+  renderNow(write: (draft: ResponseBuilder) => readonly BodyPart[]): readonly BodyPart[] {
+    return write(new ResponseBuilder(this.#store, new TimeSlice(Number.POSITIVE_INFINITY)));
   }
 
   /** The size of the cache in bytes. */
@@ -84,8 +84,8 @@ export class DocumentDesk {
    * Renders after `before`, the previous render of this name, has finished. All requests that arrive until then share
    * the result.
    */
-  async #write(name: string, write: Write, before: Promise<unknown> | undefined): Promise<readonly BodyPart[]> {
-    let writing: readonly BodyPart[] | Writing;
+  async #write(name: string, write: RenderFunction, before: Promise<unknown> | undefined): Promise<readonly BodyPart[]> {
+    let writing: readonly BodyPart[] | IncrementalRender;
     try {
       await before?.catch(() => undefined);
       writing = await this.#begin(write);
@@ -97,13 +97,13 @@ export class DocumentDesk {
   }
 
   /** Fills the cache and retries until one attempt completes within a single tick. */
-  async #begin(write: Write): Promise<readonly BodyPart[] | Writing> {
-    const passing = new PieceStore();
+  async #begin(write: RenderFunction): Promise<readonly BodyPart[] | IncrementalRender> {
+    const passing = new ChunkCache();
     // Each attempt renders only what changed since the last. The budget grows so that this also converges on a busy
     // cluster.
-    for (let budgetMs = TURN_MS; ; budgetMs += TURN_MS) {
-      await this.#line.nextTurn();
-      const draft = new Draft(this.#store, new Turn(budgetMs), passing);
+    for (let budgetMs = TIME_SLICE_MS; ; budgetMs += TIME_SLICE_MS) {
+      await this.#ticks.nextTick();
+      const draft = new ResponseBuilder(this.#store, new TimeSlice(budgetMs), passing);
       const writing = write(draft);
       const first = 'next' in writing ? writing.next() : undefined;
       if (draft.missing.length === 0) {
@@ -114,24 +114,24 @@ export class DocumentDesk {
     }
   }
 
-  async #finish(writing: Writing): Promise<readonly BodyPart[]> {
-    let turn = new Turn(0);
+  async #finish(writing: IncrementalRender): Promise<readonly BodyPart[]> {
+    let slice = new TimeSlice(0);
     for (;;) {
-      if (!turn.hasTime()) {
-        await this.#line.nextTurn();
-        turn = new Turn(TURN_MS);
+      if (!slice.hasTime()) {
+        await this.#ticks.nextTick();
+        slice = new TimeSlice(TIME_SLICE_MS);
       }
       const step = writing.next();
       if (step.done === true) return step.value;
     }
   }
 
-  async #writeMissing({ missing }: Draft): Promise<void> {
-    let turn = new Turn(0);
+  async #writeMissing({ missing }: ResponseBuilder): Promise<void> {
+    let slice = new TimeSlice(0);
     for (const write of missing)
-      while (!turn.hasTime() || !write(turn)) {
-        await this.#line.nextTurn();
-        turn = new Turn(TURN_MS);
+      while (!slice.hasTime() || !write(slice)) {
+        await this.#ticks.nextTick();
+        slice = new TimeSlice(TIME_SLICE_MS);
       }
   }
 }

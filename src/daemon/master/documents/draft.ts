@@ -4,20 +4,20 @@
  * list of missing work.
  */
 import { BodyPart } from '../../../http/body-parts.js';
-import type { PageView, Revised } from '../core/model/paged.js';
-import type { PieceStore } from './piece-store.js';
-import type { Turn } from './turn.js';
-import type { Form } from './written-pages.js';
+import type { PageView, Revisioned } from '../core/model/paged.js';
+import type { ChunkCache } from './piece-store.js';
+import type { TimeSlice } from './turn.js';
+import type { ItemSerializer } from './written-pages.js';
 
 /** A template for a document or object: serialized text with placeholders for the lists that come from the cache. */
-export type Skeleton = readonly (BodyPart | Part)[];
+export type ResponseTemplate = readonly (BodyPart | TemplatePlaceholder)[];
 
-export interface Part {
-  pieces(draft: Draft): readonly BodyPart[];
+export interface TemplatePlaceholder {
+  pieces(draft: ResponseBuilder): readonly BodyPart[];
 }
 
 /** Computes an immutable, cacheable value from an item or a page. This object's identity is the cache key. */
-export interface FactForm<Item, Fact> {
+export interface CachedComputation<Item, Value> {
   /**
    * Optional incremental work to run before `write`. Its steps must cache their results, because it may be restarted.
    */
@@ -25,30 +25,30 @@ export interface FactForm<Item, Fact> {
   /** Whether to cache the value only for the current document, because there may be one per item. */
   readonly isPassing?: boolean;
   /** Computes the value. `context` holds any other input, and a different context invalidates the cached value. */
-  write(item: Item, context: string): Fact;
+  write(item: Item, context: string): Value;
 }
 
 /** Builds the template of an item that contains lists of its own. */
-export type SkeletonForm<Item> = FactForm<Item, Skeleton>;
+export type TemplateSerializer<Item> = CachedComputation<Item, ResponseTemplate>;
 
 /** Renders a missing cache entry. Returns whether it finished within the time slice. */
-type Errand = (turn: Turn) => boolean;
+type RenderTask = (slice: TimeSlice) => boolean;
 
-export class Draft {
-  readonly #store: PieceStore;
-  readonly #passing: PieceStore;
-  readonly #turn: Turn;
+export class ResponseBuilder {
+  readonly #store: ChunkCache;
+  readonly #temporary: ChunkCache;
+  readonly #slice: TimeSlice;
   readonly #used = new Map<object, number>();
-  readonly #missing: Errand[] = [];
+  readonly #missing: RenderTask[] = [];
 
-  /** `passing` is a temporary cache that lasts only while this document is rendered. */
-  constructor(store: PieceStore, turn: Turn, passing = store) {
+  /** `temporary` is a temporary cache that lasts only while this document is rendered. */
+  constructor(store: ChunkCache, slice: TimeSlice, temporary = store) {
     this.#store = store;
-    this.#turn = turn;
-    this.#passing = passing;
+    this.#slice = slice;
+    this.#temporary = temporary;
   }
 
-  get missing(): readonly Errand[] {
+  get missing(): readonly RenderTask[] {
     return this.#missing;
   }
 
@@ -58,15 +58,15 @@ export class Draft {
   }
 
   /** Returns the serialized entries of a list, with one part per page. */
-  entries<Item extends Revised>(pages: Iterable<PageView<Item>>, form: Form<Item>, context = ''): BodyPart[] {
+  entries<Item extends Revisioned>(pages: Iterable<PageView<Item>>, form: ItemSerializer<Item>, context = ''): BodyPart[] {
     const written = this.#store.pagesOf(form);
     const parts: BodyPart[] = [];
     let bytes = 0;
     for (const page of pages) {
       const known = written.find(page, context);
       // Even scanning a page for stale items takes time, so check the budget first.
-      const part = known ?? (this.#turn.hasTime() ? written.write(page, context, this.#turn) : undefined);
-      if (part === undefined) this.#missing.push((turn) => written.write(page, context, turn) !== undefined);
+      const part = known ?? (this.#slice.hasTime() ? written.write(page, context, this.#slice) : undefined);
+      if (part === undefined) this.#missing.push((slice) => written.write(page, context, slice) !== undefined);
       else if (part.length > 0) {
         parts.push(part);
         bytes += part.length;
@@ -77,37 +77,37 @@ export class Draft {
   }
 
   /** Serializes an item that contains lists of its own. */
-  thing<Item extends object>(item: Item & Partial<Revised>, form: SkeletonForm<Item>): BodyPart[] {
-    return this.fill(this.fact(item, form) ?? []);
+  renderItem<Item extends object>(item: Item & Partial<Revisioned>, form: TemplateSerializer<Item>): BodyPart[] {
+    return this.fill(this.computed(item, form) ?? []);
   }
 
   /**
    * Returns the cached or newly computed value for `item`, which is immutable if it has no `revision`. Returns
    * undefined if time ran out, making this attempt incomplete.
    */
-  fact<Item extends object, Fact>(
-    item: Item & Partial<Revised>,
-    form: FactForm<Item, Fact>,
+  computed<Item extends object, Fact>(
+    item: Item & Partial<Revisioned>,
+    form: CachedComputation<Item, Fact>,
     context = '',
   ): Fact | undefined {
-    const facts = (form.isPassing === true ? this.#passing : this.#store).factsOf(form);
+    const facts = (form.isPassing === true ? this.#temporary : this.#store).valuesOf(form);
     if (form.isPassing !== true) this.#used.set(form, 0);
     const known = facts.get(item);
     if (known !== undefined && known.revision === item.revision && known.context === context) return known.fact;
     let fact: Fact | undefined;
-    const write: Errand = (turn) => {
-      for (const _step of form.prepare?.(item) ?? []) if (!turn.hasTime()) return false;
+    const write: RenderTask = (slice) => {
+      for (const _step of form.prepare?.(item) ?? []) if (!slice.hasTime()) return false;
       fact = form.write(item, context);
       facts.set(item, { revision: item.revision, context, fact });
       return true;
     };
-    if (!this.#turn.hasTime() || !write(this.#turn)) this.#missing.push(write);
+    if (!this.#slice.hasTime() || !write(this.#slice)) this.#missing.push(write);
     return fact;
   }
 
-  fill(skeleton: Skeleton): BodyPart[] {
+  fill(template: ResponseTemplate): BodyPart[] {
     const parts: BodyPart[] = [];
-    for (const piece of skeleton) {
+    for (const piece of template) {
       if (piece instanceof BodyPart) parts.push(piece);
       else for (const part of piece.pieces(this)) parts.push(part);
     }

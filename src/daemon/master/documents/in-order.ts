@@ -1,19 +1,19 @@
 /** K-way merge of sorted runs. */
 
 /** The index of a run and a position in it. Valid only until the iterator advances. */
-export interface Step {
+export interface MergePosition {
   readonly run: number;
   readonly place: number;
 }
 
-interface Cursor extends Step {
+interface Cursor extends MergePosition {
   readonly keys: ArrayLike<number>;
   place: number;
   key: number;
 }
 
 /** Yields positions in ascending key order, with ties going to the earlier run. O(log runs) per item. */
-export function* inOrder(runs: readonly ArrayLike<number>[]): Generator<Step, void, void> {
+export function* mergeSortedRuns(runs: readonly ArrayLike<number>[]): Generator<MergePosition, void, void> {
   const heap = runs.flatMap((keys, run) => (keys.length === 0 ? [] : [{ run, keys, place: 0, key: keys[0] ?? 0 }]));
   for (let at = (heap.length >> 1) - 1; at >= 0; at--) sink(heap, at);
   for (let first = heap[0]; first !== undefined; first = heap[0]) {

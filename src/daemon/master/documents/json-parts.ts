@@ -4,16 +4,16 @@
  */
 import { BodyPart } from '../../../http/body-parts.js';
 import { type JsonObject, stringifyLegacy } from '../../http/legacy-json.js';
-import type { PageView, Revised } from '../core/model/paged.js';
-import type { Draft, Part, Skeleton, SkeletonForm } from './draft.js';
-import type { Form } from './written-pages.js';
+import type { PageView, Revisioned } from '../core/model/paged.js';
+import type { ResponseBuilder, TemplatePlaceholder, ResponseTemplate, TemplateSerializer } from './draft.js';
+import type { ItemSerializer } from './written-pages.js';
 
 const LIST_BEGINS = BodyPart.of('[');
 const LIST_ENDS = BodyPart.of(']');
 const COMMA = BodyPart.of(',');
 
 /** Serializes an item as JSON list entries. `describe` returns the item's entries. */
-export class JsonForm<Item> implements Form<Item> {
+export class JsonEntrySerializer<Item> implements ItemSerializer<Item> {
   constructor(readonly describe: (item: Item, context: string) => readonly JsonObject[]) {}
 
   write(item: Item, context: string): string {
@@ -24,10 +24,10 @@ export class JsonForm<Item> implements Form<Item> {
 }
 
 /** A JSON array of the items in a paged collection. */
-export class JsonPages<Item extends Revised> implements Part {
+export class JsonPages<Item extends Revisioned> implements TemplatePlaceholder {
   constructor(
     readonly pages: Iterable<PageView<Item>>,
-    readonly form: JsonForm<Item>,
+    readonly form: JsonEntrySerializer<Item>,
     readonly context = '',
   ) {}
 
@@ -37,13 +37,13 @@ export class JsonPages<Item extends Revised> implements Part {
     );
   }
 
-  pieces(draft: Draft): readonly BodyPart[] {
-    return listOf(draft.entries(this.pages, this.form, this.context));
+  pieces(builder: ResponseBuilder): readonly BodyPart[] {
+    return listOf(builder.entries(this.pages, this.form, this.context));
   }
 }
 
 /** A JSON array of already serialized entries, each prefixed with a comma. */
-export class JsonEntries implements Part {
+export class JsonEntries implements TemplatePlaceholder {
   constructor(readonly entries: readonly BodyPart[]) {}
 
   pieces(): readonly BodyPart[] {
@@ -52,36 +52,36 @@ export class JsonEntries implements Part {
 }
 
 function listOf([first, ...others]: readonly BodyPart[]): readonly BodyPart[] {
-  return first === undefined ? [LIST_BEGINS, LIST_ENDS] : [LIST_BEGINS, first.shortened(), ...others, LIST_ENDS];
+  return first === undefined ? [LIST_BEGINS, LIST_ENDS] : [LIST_BEGINS, first.withoutFirstByte(), ...others, LIST_ENDS];
 }
 
 /** Builds JSON templates for items that contain lists or are not in a paged collection. */
-export class JsonThingForm<Item> implements SkeletonForm<Item> {
+export class JsonObjectSerializer<Item> implements TemplateSerializer<Item> {
   constructor(
     readonly describe: (item: Item) => JsonObject,
-    readonly prepare?: SkeletonForm<Item>['prepare'],
+    readonly prepare?: TemplateSerializer<Item>['prepare'],
   ) {}
 
-  write(item: Item): Skeleton {
-    return skeletonOf(this.describe(item));
+  write(item: Item): ResponseTemplate {
+    return jsonTemplateOf(this.describe(item));
   }
 }
 
-export class JsonThings<Item extends object> implements Part {
+export class JsonObjectList<Item extends object> implements TemplatePlaceholder {
   constructor(
     readonly items: readonly Item[],
-    readonly form: JsonThingForm<Item>,
+    readonly form: JsonObjectSerializer<Item>,
   ) {}
 
   toJSON(): readonly JsonObject[] {
     return this.items.map((item) => this.form.describe(item));
   }
 
-  pieces(draft: Draft): readonly BodyPart[] {
+  pieces(builder: ResponseBuilder): readonly BodyPart[] {
     const pieces: BodyPart[] = [];
     for (const item of this.items) {
       pieces.push(pieces.length === 0 ? LIST_BEGINS : COMMA);
-      for (const piece of draft.thing(item, this.form)) pieces.push(piece);
+      for (const piece of builder.renderItem(item, this.form)) pieces.push(piece);
     }
     if (pieces.length === 0) pieces.push(LIST_BEGINS);
     pieces.push(LIST_ENDS);
@@ -90,8 +90,8 @@ export class JsonThings<Item extends object> implements Part {
 }
 
 /** Serializes a document, leaving placeholders for its cached lists. */
-export function skeletonOf(document: JsonObject): Skeleton {
-  const parts: (BodyPart | Part)[] = [];
+export function jsonTemplateOf(document: JsonObject): ResponseTemplate {
+  const parts: (BodyPart | TemplatePlaceholder)[] = [];
   let text = '{';
   let isFirst = true;
   for (const [name, value] of Object.entries(document)) {
@@ -107,6 +107,6 @@ export function skeletonOf(document: JsonObject): Skeleton {
   return parts;
 }
 
-function isPart(value: unknown): value is Part {
-  return value instanceof JsonPages || value instanceof JsonThings || value instanceof JsonEntries;
+function isPart(value: unknown): value is TemplatePlaceholder {
+  return value instanceof JsonPages || value instanceof JsonObjectList || value instanceof JsonEntries;
 }

@@ -4,15 +4,15 @@
  * brackets drops the first.
  */
 import { present } from '../../../base/assert.js';
-import { BodyPart, bytesAsText, bytesOf } from '../../../http/body-parts.js';
+import { BodyPart, toLatin1Bytes, byteLengthOfParts } from '../../../http/body-parts.js';
 import { encodeJson } from '../../../wire/json.js';
 import { isWrittenWhenEmpty, jsonFieldOf } from '../../../wire/json-state-fields.js';
 import type { MessageFormat } from '../../../wire/media-type.js';
-import { encodeField, encodeHead } from '../../../wire/message-fields.js';
+import { encodeField, encodeSubmessagePrefix } from '../../../wire/message-fields.js';
 import type { MessageType } from '../../../wire/schema.js';
-import type { PageView, Revised } from '../core/model/paged.js';
-import type { Draft, Part, Skeleton, SkeletonForm } from './draft.js';
-import type { Form } from './written-pages.js';
+import type { PageView, Revisioned } from '../core/model/paged.js';
+import type { ResponseBuilder, TemplatePlaceholder, ResponseTemplate, TemplateSerializer } from './draft.js';
+import type { ItemSerializer } from './written-pages.js';
 
 /** Identifies a field of a message type and the output format. */
 export interface ListField {
@@ -23,7 +23,7 @@ export interface ListField {
 }
 
 /** Serializes an item as entries of a repeated field. `describe` returns the item's entries. */
-export class EntryForm<Item> implements Form<Item> {
+export class EntrySerializer<Item> implements ItemSerializer<Item> {
   constructor(
     readonly field: ListField,
     readonly describe: (item: Item) => readonly object[],
@@ -47,22 +47,22 @@ export function entryTypeOf({ type, name }: ListField): MessageType<object> {
 }
 
 /** A repeated field that concatenates the items of several paged collections. */
-export class EntriesPart<Item extends Revised> implements Part {
+export class EntriesPart<Item extends Revisioned> implements TemplatePlaceholder {
   constructor(
     readonly books: readonly Iterable<PageView<Item>>[],
-    readonly form: EntryForm<Item>,
+    readonly form: EntrySerializer<Item>,
   ) {}
 
-  pieces(draft: Draft): readonly BodyPart[] {
+  pieces(builder: ResponseBuilder): readonly BodyPart[] {
     return framedList(
       this.form.field,
-      this.books.flatMap((pages) => draft.entries(pages, this.form)),
+      this.books.flatMap((pages) => builder.entries(pages, this.form)),
     );
   }
 }
 
-/** A repeated field whose entries an `EntryForm` has already serialized. */
-export class WrittenEntries implements Part {
+/** A repeated field whose entries an `EntrySerializer` has already serialized. */
+export class SerializedEntries implements TemplatePlaceholder {
   constructor(
     readonly field: ListField,
     readonly entries: readonly BodyPart[],
@@ -74,49 +74,49 @@ export class WrittenEntries implements Part {
 }
 
 /** Builds message templates for items that contain lists or are not in a paged collection. */
-export class MessageForm<Item> implements SkeletonForm<Item> {
+export class MessageSerializer<Item> implements TemplateSerializer<Item> {
   constructor(
     readonly field: ListField,
     /** Returns the template of the item's fields. */
-    readonly write: (item: Item) => Skeleton,
-    readonly prepare?: SkeletonForm<Item>['prepare'],
+    readonly write: (item: Item) => ResponseTemplate,
+    readonly prepare?: TemplateSerializer<Item>['prepare'],
   ) {}
 }
 
-export class MessagesPart<Item extends object> implements Part {
+export class MessagesPart<Item extends object> implements TemplatePlaceholder {
   constructor(
     readonly items: readonly Item[],
-    readonly form: MessageForm<Item>,
+    readonly form: MessageSerializer<Item>,
   ) {}
 
-  pieces(draft: Draft): readonly BodyPart[] {
+  pieces(builder: ResponseBuilder): readonly BodyPart[] {
     const { field } = this.form;
     return framedList(
       field,
-      this.items.flatMap((item) => framedMessage(field, ',', draft.thing(item, this.form))),
+      this.items.flatMap((item) => framedMessage(field, ',', builder.renderItem(item, this.form))),
     );
   }
 }
 
 /** A nested message field. */
-export class MessagePart implements Part {
+export class MessagePart implements TemplatePlaceholder {
   constructor(
     readonly field: ListField,
-    readonly skeleton: Skeleton,
+    readonly skeleton: ResponseTemplate,
   ) {}
 
-  pieces(draft: Draft): readonly BodyPart[] {
-    return framedMessage(this.field, `,"${this.field.name}":`, draft.fill(this.skeleton));
+  pieces(builder: ResponseBuilder): readonly BodyPart[] {
+    return framedMessage(this.field, `,"${this.field.name}":`, builder.fill(this.skeleton));
   }
 }
 
 /** Builds the template of a message's fields in schema order. List and message fields may be placeholders. */
-export function fieldsOf<T extends object>(
+export function messageTemplateOf<T extends object>(
   format: MessageFormat,
   type: MessageType<T>,
-  message: { readonly [Name in keyof T]?: T[Name] | Part },
-): Skeleton {
-  const skeleton: (BodyPart | Part)[] = [];
+  message: { readonly [Name in keyof T]?: T[Name] | TemplatePlaceholder },
+): ResponseTemplate {
+  const skeleton: (BodyPart | TemplatePlaceholder)[] = [];
   let plain = '';
   for (const field of type.fields) {
     const name = field.name as keyof T & string;
@@ -124,7 +124,7 @@ export function fieldsOf<T extends object>(
     if (isPart(value)) {
       skeleton.push(new BodyPart([plain], plain.length), value);
       plain = '';
-    } else plain += bytesAsText(encodeField(format, type, name, value));
+    } else plain += toLatin1Bytes(encodeField(format, type, name, value));
   }
   return [...skeleton, new BodyPart([plain], plain.length)].filter((part) => isPart(part) || part.length > 0);
 }
@@ -134,8 +134,8 @@ export function wholeMessage(format: MessageFormat, pieces: readonly BodyPart[])
   return format === 'json' ? inBraces('', pieces) : pieces;
 }
 
-function isPart(value: unknown): value is Part {
-  return [EntriesPart, WrittenEntries, MessagesPart, MessagePart].some((part) => value instanceof part);
+function isPart(value: unknown): value is TemplatePlaceholder {
+  return [EntriesPart, SerializedEntries, MessagesPart, MessagePart].some((part) => value instanceof part);
 }
 
 function framedMessage(
@@ -143,19 +143,19 @@ function framedMessage(
   lead: string,
   pieces: readonly BodyPart[],
 ): readonly BodyPart[] {
-  return format === 'json' ? inBraces(lead, pieces) : [BodyPart.of(encodeHead(type, name, bytesOf(pieces))), ...pieces];
+  return format === 'json' ? inBraces(lead, pieces) : [BodyPart.of(encodeSubmessagePrefix(type, name, byteLengthOfParts(pieces))), ...pieces];
 }
 
 function framedList({ format, name, type }: ListField, entries: readonly BodyPart[]): readonly BodyPart[] {
   if (format === 'protobuf') return entries;
   const [first, ...others] = entries;
   if (first === undefined) return isWrittenWhenEmpty(type, name) ? [BodyPart.of(`,"${name}":[]`)] : [];
-  return [BodyPart.of(`,"${name}":[`), first.shortened(), ...others, BodyPart.of(']')];
+  return [BodyPart.of(`,"${name}":[`), first.withoutFirstByte(), ...others, BodyPart.of(']')];
 }
 
 function inBraces(lead: string, pieces: readonly BodyPart[]): readonly BodyPart[] {
   const [first, ...others] = pieces;
   return first === undefined
     ? [BodyPart.of(`${lead}{}`)]
-    : [BodyPart.of(`${lead}{`), first.shortened(), ...others, BodyPart.of('}')];
+    : [BodyPart.of(`${lead}{`), first.withoutFirstByte(), ...others, BodyPart.of('}')];
 }

@@ -1,5 +1,5 @@
 /** A time budget for rendering within one event-loop tick. */
-export class Turn {
+export class TimeSlice {
   readonly #endsMs: number;
 
   constructor(budgetMs: number) {

@@ -21,7 +21,7 @@ export function writeEach<Item>(items: Iterable<Item>, write: Write<Item>): Gene
 }
 
 /** Like `writeEach`, for strings that are already cached. They are referenced instead of joined. */
-export function pointAtEach<Item>(items: Iterable<Item>, find: Write<Item>): Generator<void, BodyPart[], void> {
+export function referenceEach<Item>(items: Iterable<Item>, find: Write<Item>): Generator<void, BodyPart[], void> {
   return writeParts(items, find, (_length, texts) => texts === TEXTS_IN_PART, false);
 }
 

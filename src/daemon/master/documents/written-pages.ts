@@ -2,12 +2,12 @@
  * Caches the serialized list entries of each page for one serializer. When a page changes, only its changed items are
  * serialized again. The entries are garbage-collected with their page.
  */
-import { BodyPart, bytesAsText } from '../../../http/body-parts.js';
-import type { PageView, Revised } from '../core/model/paged.js';
-import type { Turn } from './turn.js';
+import { BodyPart, toLatin1Bytes } from '../../../http/body-parts.js';
+import type { PageView, Revisioned } from '../core/model/paged.js';
+import type { TimeSlice } from './turn.js';
 
 /** Serializes items as list entries, such as the tasks in `/state`. This object's identity is the cache key. */
-export interface Form<Item> {
+export interface ItemSerializer<Item> {
   /**
    * Returns the item's entries, if any, each with a leading separator. `context` holds any other input that they depend
    * on.
@@ -15,21 +15,21 @@ export interface Form<Item> {
   write(item: Item, context: string): string | Uint8Array;
 }
 
-interface WrittenPage {
+interface SerializedPage {
   /** The page's revision when it was serialized. Undefined if time ran out partway. */
   readonly revision: number | undefined;
   readonly context: string;
-  readonly items: readonly Revised[];
+  readonly items: readonly Revisioned[];
   /** The revision of each entry of `items`. */
   readonly revisions: readonly number[];
   readonly part: BodyPart;
 }
 
-export class WrittenPages<Item extends Revised> {
-  readonly #form: Form<Item>;
-  readonly #pages = new WeakMap<PageView<Item>, WrittenPage>();
+export class SerializedPages<Item extends Revisioned> {
+  readonly #form: ItemSerializer<Item>;
+  readonly #pages = new WeakMap<PageView<Item>, SerializedPage>();
 
-  constructor(form: Form<Item>) {
+  constructor(form: ItemSerializer<Item>) {
     this.#form = form;
   }
 
@@ -40,7 +40,7 @@ export class WrittenPages<Item extends Revised> {
   }
 
   /** Serializes a page. Returns undefined if time ran out; the finished items stay cached. */
-  write(page: PageView<Item>, context: string, turn: Turn): BodyPart | undefined {
+  write(page: PageView<Item>, context: string, slice: TimeSlice): BodyPart | undefined {
     const before = this.#pages.get(page);
     const textOf = findIn(before?.context === context ? before : undefined);
     const items: Item[] = [];
@@ -48,7 +48,7 @@ export class WrittenPages<Item extends Revised> {
     const texts: string[] = [];
     let length = 0;
     for (const item of page.items) {
-      const text = textOf(item) ?? (turn.hasTime() ? bytesAsText(this.#form.write(item, context)) : undefined);
+      const text = textOf(item) ?? (slice.hasTime() ? toLatin1Bytes(this.#form.write(item, context)) : undefined);
       if (text === undefined) continue;
       items.push(item);
       revisions.push(item.revision);
@@ -63,13 +63,13 @@ export class WrittenPages<Item extends Revised> {
 }
 
 /** Returns a lookup of the page's cached item strings, optimized for access in page order. */
-function findIn(page: WrittenPage | undefined): (item: Revised) => string | undefined {
+function findIn(page: SerializedPage | undefined): (item: Revisioned) => string | undefined {
   if (page === undefined) return () => undefined;
   let next = 0;
   return (item) => {
-    const place = page.items[next] === item ? next : page.items.indexOf(item);
-    if (place < 0) return undefined;
-    next = place + 1;
-    return page.revisions[place] === item.revision ? page.part.texts[place] : undefined;
+    const index = page.items[next] === item ? next : page.items.indexOf(item);
+    if (index < 0) return undefined;
+    next = index + 1;
+    return page.revisions[index] === item.revision ? page.part.texts[index] : undefined;
   };
 }

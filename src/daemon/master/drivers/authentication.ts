@@ -10,61 +10,61 @@
  */
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import type { Logger } from '../../../base/system/logger.js';
-import { type Caller, NOBODY } from '../../../security/caller.js';
-import type { CramAnswer } from '../../../security/tokens/cram-md5.js';
+import { type Caller, ANONYMOUS_CALLER } from '../../../security/caller.js';
+import type { CramResponse } from '../../../security/tokens/cram-md5.js';
 import type { StoredDriver } from '../../../wire/gen/mesoctl-registry.js';
-import { Complaints } from '../../libprocess/complaints.js';
-import type { Incoming, PostOffice } from '../../libprocess/post-office.js';
+import { DriverRejectionLog } from '../../libprocess/complaints.js';
+import type { IncomingDriverMessage, LibprocessTransport } from '../../libprocess/post-office.js';
 import { parseUpid } from '../../libprocess/upid.js';
-import type { Doorman } from '../callers/doorman.js';
+import type { MasterAuthenticator } from '../callers/doorman.js';
 import { SaslExchanges } from './sasl.js';
 
 /** How long an unused authentication stays valid. Drivers register immediately, and retry within a minute. */
-const PROOF_MS = 300_000;
-const MAX_PROOFS = 10_000;
+const AUTHENTICATION_TTL_MS = 300_000;
+const MAX_UNUSED_AUTHENTICATIONS = 10_000;
 
 export interface DriverAuthenticationOptions {
-  readonly doorman: Pick<Doorman, 'checkAnswer' | 'clock' | 'driverMode' | 'openClients' | 'recognize'>;
-  readonly postOffice: Pick<PostOffice, 'link'>;
+  readonly doorman: Pick<MasterAuthenticator, 'checkAnswer' | 'clock' | 'driverMode' | 'openClients' | 'recognize'>;
+  readonly postOffice: Pick<LibprocessTransport, 'link'>;
   readonly masterPid: string;
   readonly logger: Logger;
 }
 
 /** An authenticated identity, and the address and connection from which its messages must come. */
-interface Voice extends Pick<Incoming, 'isEncrypted' | 'remoteIp'> {
-  readonly caller: Parameters<Doorman['recognize']>[0];
-  readonly connection: Incoming['connection'] | undefined;
+interface Sender extends Pick<IncomingDriverMessage, 'isEncrypted' | 'remoteIp'> {
+  readonly caller: Parameters<MasterAuthenticator['recognize']>[0];
+  readonly connection: IncomingDriverMessage['connection'] | undefined;
 }
 
-interface Proof extends Voice {
+interface PendingAuthentication extends Sender {
   readonly untilMs: number;
 }
 
 /** The authentication state of drivers. Each term has one instance, which is used only while this master leads. */
 export class DriverAuthentication {
-  readonly #doorman: DriverAuthenticationOptions['doorman'];
-  readonly #complaints: Complaints;
+  readonly #authenticator: DriverAuthenticationOptions['doorman'];
+  readonly #warnings: DriverRejectionLog;
   readonly #sasl: SaslExchanges;
   /** Successful authentications that no registration has used yet, by UPID, oldest first. */
-  readonly #proofs = new Map<string, Proof>();
+  readonly #unusedAuthentications = new Map<string, PendingAuthentication>();
   /** Identities of registered drivers by UPID. Those restored from an earlier term have no connection. */
-  readonly #voices = new Map<string, Voice>();
+  readonly #senders = new Map<string, Sender>();
   /** The latest registration of each UPID that is waiting for its SASL exchange to finish. */
   readonly #waiting = new Map<string, () => void>();
 
   constructor({ doorman, logger, masterPid, postOffice }: DriverAuthenticationOptions) {
-    this.#doorman = doorman;
-    this.#complaints = new Complaints(logger, doorman.clock);
+    this.#authenticator = doorman;
+    this.#warnings = new DriverRejectionLog(logger, doorman.clock);
     this.#sasl = new SaslExchanges({
       postOffice,
       pid: masterPid,
-      judge: (answer, remoteIp) => this.#judge(answer, remoteIp),
+      judge: (answer, remoteIp) => this.#verify(answer, remoteIp),
       onEnded: (pid, outcome, last) => this.#onExchange(pid, outcome, last),
     });
   }
 
   /** Handles the message if it belongs to SASL, and returns whether it did. */
-  take(message: Incoming): boolean {
+  take(message: IncomingDriverMessage): boolean {
     return this.#sasl.take(message);
   }
 
@@ -72,126 +72,126 @@ export class DriverAuthentication {
    * Determines the caller of a registration. `then` may be called later or never. A rejection should be sent to the
    * driver.
    */
-  identify(message: Incoming, then: (who: Caller | Rejection) => void): void {
+  identify(message: IncomingDriverMessage, then: (identity: Caller | Rejection) => void): void {
     const { from: pid, connection, isEncrypted: encrypted, remoteIp } = message;
-    if (!this.#spendProof(message)) {
-      if (!this.#checkVoice(message)) return;
-      if (this.#sasl.isUnderWay(pid)) {
+    if (!this.#consumeAuthentication(message)) {
+      if (!this.#checkSender(message)) return;
+      if (this.#sasl.isInProgress(pid)) {
         this.#waiting.set(pid, () => this.identify(message, then));
         return;
       }
     }
-    const voice = this.#voices.get(pid);
+    const sender = this.#senders.get(pid);
     // A driver restored from an earlier term must authenticate again to register, as all drivers do.
-    const who = voice?.connection === undefined ? this.#nobodyAt(pid) : this.#doorman.recognize(voice.caller);
-    if (!isRejection(who)) {
-      const authenticated = who.proof !== 'none';
-      this.#doorman.openClients?.note({ remoteIp, what: 'scheduler driver', connection, encrypted, authenticated });
-      if (!authenticated) this.#voices.delete(pid);
+    const identity = sender?.connection === undefined ? this.#anonymousCaller(pid) : this.#authenticator.recognize(sender.caller);
+    if (!isRejection(identity)) {
+      const authenticated = identity.proof !== 'none';
+      this.#authenticator.openClients?.note({ remoteIp, what: 'scheduler driver', connection, encrypted, authenticated });
+      if (!authenticated) this.#senders.delete(pid);
     }
-    then(who);
+    then(identity);
   }
 
   /**
    * Restores and revalidates the identity of a driver from an earlier term. On a rejection, its session is not resumed.
    */
   recall({ credential, encrypted = false, pid, principal, proof, remote_ip }: StoredDriver): Caller | Rejection {
-    if (proof !== 'credentials' && proof !== 'token') return this.#nobodyAt(pid);
+    if (proof !== 'credentials' && proof !== 'token') return this.#anonymousCaller(pid);
     const caller = { proof, principal, credential } as const;
-    const who = this.#doorman.recognize(caller);
-    if (!isRejection(who))
-      this.#voices.set(pid, { caller, remoteIp: remote_ip, isEncrypted: encrypted, connection: undefined });
-    return who;
+    const identity = this.#authenticator.recognize(caller);
+    if (!isRejection(identity))
+      this.#senders.set(pid, { caller, remoteIp: remote_ip, isEncrypted: encrypted, connection: undefined });
+    return identity;
   }
 
   /**
    * Returns the caller of a non-registration message from a UPID with a session. Returns undefined if the UPID is
    * spoofed.
    */
-  senderOf(message: Incoming): Caller | Rejection | undefined {
-    const voice = this.#voices.get(message.from);
-    if (!this.#checkVoice(message)) return undefined;
-    const who = voice === undefined ? this.#nobodyAt(message.from) : this.#doorman.recognize(voice.caller);
-    if (isRejection(who))
-      this.#complaints.tell(
-        { driver: message.from, reason: who.message },
+  senderOf(message: IncomingDriverMessage): Caller | Rejection | undefined {
+    const sender = this.#senders.get(message.from);
+    if (!this.#checkSender(message)) return undefined;
+    const identity = sender === undefined ? this.#anonymousCaller(message.from) : this.#authenticator.recognize(sender.caller);
+    if (isRejection(identity))
+      this.#warnings.tell(
+        { driver: message.from, reason: identity.message },
         'a driver counts no more: its calls are dropped',
       );
-    return who;
+    return identity;
   }
 
   /** Deletes the identity of a driver that has no session. */
   forget(pid: string): void {
-    this.#voices.delete(pid);
+    this.#senders.delete(pid);
   }
 
   close(): void {
     this.#sasl.close();
   }
 
-  #judge(answer: CramAnswer, remoteIp: string): Caller | Rejection {
-    const { driverMode } = this.#doorman;
+  #verify(answer: CramResponse, remoteIp: string): Caller | Rejection {
+    const { driverMode } = this.#authenticator;
     const fields = { principal: answer.principal, remoteIp };
     if (driverMode === 'ignored') {
-      this.#complaints.tell(fields, 'a driver shows a secret, and is let in unchecked: this master knows none');
-      return NOBODY;
+      this.#warnings.tell(fields, 'a driver shows a secret, and is let in unchecked: this master knows none');
+      return ANONYMOUS_CALLER;
     }
-    const who = this.#doorman.checkAnswer(answer, remoteIp);
-    if (!isRejection(who)) return who;
-    if (driverMode !== 'counted' || who.code !== 'unauthenticated')
-      return reject(who.code, `${who.message} (principal '${answer.principal}')`);
-    this.#complaints.tell({ ...fields, reason: who.message }, 'a driver shows a wrong secret, and is nobody');
-    return NOBODY;
+    const identity = this.#authenticator.checkAnswer(answer, remoteIp);
+    if (!isRejection(identity)) return identity;
+    if (driverMode !== 'counted' || identity.code !== 'unauthenticated')
+      return reject(identity.code, `${identity.message} (principal '${answer.principal}')`);
+    this.#warnings.tell({ ...fields, reason: identity.message }, 'a driver shows a wrong secret, and is nobody');
+    return ANONYMOUS_CALLER;
   }
 
-  #onExchange(pid: string, outcome: Caller | Rejection, last: Incoming): void {
+  #onExchange(pid: string, outcome: Caller | Rejection, last: IncomingDriverMessage): void {
     const { isEncrypted, remoteIp } = last;
     if (isRejection(outcome))
-      this.#complaints.tell({ driver: pid, reason: outcome.message }, 'a driver is not authenticated');
+      this.#warnings.tell({ driver: pid, reason: outcome.message }, 'a driver is not authenticated');
     else if (outcome.proof !== 'none') {
-      const untilMs = this.#nowMs + PROOF_MS;
+      const untilMs = this.#nowMs + AUTHENTICATION_TTL_MS;
       // libmesos runs the authenticatee and the scheduler on one port and connection. mesos-go uses two.
       const connection = parseUpid(last.from)?.port === parseUpid(pid)?.port ? last.connection : undefined;
-      this.#proofs.delete(pid);
-      this.#proofs.set(pid, { caller: outcome, remoteIp, isEncrypted, connection, untilMs });
-      if (this.#proofs.size > MAX_PROOFS) this.#proofs.delete(this.#proofs.keys().next().value as string);
+      this.#unusedAuthentications.delete(pid);
+      this.#unusedAuthentications.set(pid, { caller: outcome, remoteIp, isEncrypted, connection, untilMs });
+      if (this.#unusedAuthentications.size > MAX_UNUSED_AUTHENTICATIONS) this.#unusedAuthentications.delete(this.#unusedAuthentications.keys().next().value as string);
     }
-    const goOn = this.#waiting.get(pid);
+    const resume = this.#waiting.get(pid);
     this.#waiting.delete(pid);
-    goOn?.();
+    resume?.();
   }
 
   /**
    * Consumes a pending authentication and binds the driver to this connection. A different principal cannot take over a
    * UPID this way.
    */
-  #spendProof(message: Incoming): boolean {
+  #consumeAuthentication(message: IncomingDriverMessage): boolean {
     const { from: pid, connection } = message;
-    const [proof, voice] = [this.#proofs.get(pid), this.#voices.get(pid)];
-    if (proof === undefined || this.#nowMs >= proof.untilMs || !isHeardIn(proof, message)) return false;
-    if (voice !== undefined && voice.caller.principal !== proof.caller.principal && !isHeardIn(voice, message))
+    const [proof, sender] = [this.#unusedAuthentications.get(pid), this.#senders.get(pid)];
+    if (proof === undefined || this.#nowMs >= proof.untilMs || !isSourceOf(proof, message)) return false;
+    if (sender !== undefined && sender.caller.principal !== proof.caller.principal && !isSourceOf(sender, message))
       return false;
-    this.#proofs.delete(pid);
-    this.#voices.set(pid, { ...proof, connection });
+    this.#unusedAuthentications.delete(pid);
+    this.#senders.set(pid, { ...proof, connection });
     return true;
   }
 
-  #checkVoice(message: Incoming): boolean {
-    const voice = this.#voices.get(message.from);
-    if (voice === undefined || isHeardIn(voice, message)) return true;
+  #checkSender(message: IncomingDriverMessage): boolean {
+    const sender = this.#senders.get(message.from);
+    if (sender === undefined || isSourceOf(sender, message)) return true;
     const fields = { driver: message.from, remoteIp: message.remoteIp, message: message.name };
-    this.#complaints.tell(fields, 'somebody else speaks in the name of a driver');
+    this.#warnings.tell(fields, 'somebody else speaks in the name of a driver');
     return false;
   }
 
-  #nobodyAt(pid: string): Caller | Rejection {
-    return this.#doorman.driverMode === 'demanded'
+  #anonymousCaller(pid: string): Caller | Rejection {
+    return this.#authenticator.driverMode === 'demanded'
       ? reject('unauthenticated', `Framework at ${pid} is not authenticated`)
-      : NOBODY;
+      : ANONYMOUS_CALLER;
   }
 
   get #nowMs(): number {
-    return this.#doorman.clock.now().monotonicMs;
+    return this.#authenticator.clock.now().monotonicMs;
   }
 }
 
@@ -199,7 +199,7 @@ export class DriverAuthentication {
  * Returns whether a message comes from the expected source. Once the original connection closes, any other is accepted,
  * because libmesos then opens one per message.
  */
-function isHeardIn({ connection, isEncrypted, remoteIp }: Voice, message: Incoming): boolean {
+function isSourceOf({ connection, isEncrypted, remoteIp }: Sender, message: IncomingDriverMessage): boolean {
   const isElsewhere = connection !== undefined && connection !== message.connection && !connection.destroyed;
   return remoteIp === message.remoteIp && isEncrypted === message.isEncrypted && !isElsewhere;
 }

@@ -9,28 +9,28 @@ import { messageOf } from '../../../base/error.js';
 import { isRejection } from '../../../base/rejection.js';
 import { decodeProtobuf, encodeProtobuf } from '../../../wire/codec.js';
 import { StoredDriver } from '../../../wire/gen/mesoctl-registry.js';
-import type { Complaints } from '../../libprocess/complaints.js';
-import { areSame, type RecordBook } from '../registry/record-book.js';
+import type { DriverRejectionLog } from '../../libprocess/complaints.js';
+import { areBytesEqual, type RecordStore } from '../registry/record-book.js';
 
 const KIND = 'driver';
 const RETRY_MS = 10_000;
 
 /** A pending write. An undefined `value` deletes the record. */
-interface Wish {
+interface PendingWrite {
   readonly value: Uint8Array | undefined;
 }
 
-export class DriverBook {
-  readonly #records: Pick<RecordBook, 'all' | 'change' | 'get'>;
-  readonly #complaints: Pick<Complaints, 'tell'>;
+export class DriverRecords {
+  readonly #records: Pick<RecordStore, 'all' | 'change' | 'get'>;
+  readonly #warnings: Pick<DriverRejectionLog, 'tell'>;
   /** Uncommitted writes, by framework id. */
-  readonly #wishes = new Map<string, Wish>();
+  readonly #pendingWrites = new Map<string, PendingWrite>();
   readonly #retries = new Set<NodeJS.Timeout>();
   #isClosed = false;
 
-  constructor(records: Pick<RecordBook, 'all' | 'change' | 'get'>, complaints: Pick<Complaints, 'tell'>) {
+  constructor(records: Pick<RecordStore, 'all' | 'change' | 'get'>, complaints: Pick<DriverRejectionLog, 'tell'>) {
     this.#records = records;
-    this.#complaints = complaints;
+    this.#warnings = complaints;
   }
 
   /** Returns the stored drivers by framework id. */
@@ -49,12 +49,12 @@ export class DriverBook {
    */
   keep(frameworkId: string, driver: StoredDriver): Promise<void> | undefined {
     const value = encodeProtobuf(StoredDriver, driver);
-    return areSame(this.#valueOf(frameworkId), value) ? undefined : this.#wish(frameworkId, { value });
+    return areBytesEqual(this.#valueOf(frameworkId), value) ? undefined : this.#enqueue(frameworkId, { value });
   }
 
   /** Deletes the record, unless another driver has taken over the framework. */
   forget(frameworkId: string, pid: string): void {
-    if (this.#find(frameworkId)?.pid === pid) void this.#wish(frameworkId, { value: undefined });
+    if (this.#find(frameworkId)?.pid === pid) void this.#enqueue(frameworkId, { value: undefined });
   }
 
   close(): void {
@@ -63,7 +63,7 @@ export class DriverBook {
   }
 
   #valueOf(frameworkId: string): Uint8Array | undefined {
-    return (this.#wishes.get(frameworkId) ?? { value: this.#records.get(KIND, frameworkId) }).value;
+    return (this.#pendingWrites.get(frameworkId) ?? { value: this.#records.get(KIND, frameworkId) }).value;
   }
 
   #find(frameworkId: string): StoredDriver | undefined {
@@ -72,31 +72,31 @@ export class DriverBook {
     return isRejection(driver) ? undefined : driver;
   }
 
-  #wish(frameworkId: string, wish: Wish): Promise<void> {
-    this.#wishes.set(frameworkId, wish);
-    return this.#write(frameworkId, wish);
+  #enqueue(frameworkId: string, pending: PendingWrite): Promise<void> {
+    this.#pendingWrites.set(frameworkId, pending);
+    return this.#write(frameworkId, pending);
   }
 
-  async #write(frameworkId: string, wish: Wish): Promise<void> {
-    const isCurrent = () => !this.#isClosed && this.#wishes.get(frameworkId) === wish;
+  async #write(frameworkId: string, pending: PendingWrite): Promise<void> {
+    const isCurrent = () => !this.#isClosed && this.#pendingWrites.get(frameworkId) === pending;
     if (!isCurrent()) return;
-    const reason = await this.#records.change([{ kind: KIND, id: frameworkId, value: wish.value }]).then(
+    const reason = await this.#records.change([{ kind: KIND, id: frameworkId, value: pending.value }]).then(
       (result) => (result.ok ? undefined : result.message),
       (error: unknown) => messageOf(error),
     );
     if (!isCurrent()) return;
-    if (reason === undefined || areSame(this.#records.get(KIND, frameworkId), wish.value)) {
-      this.#wishes.delete(frameworkId);
+    if (reason === undefined || areBytesEqual(this.#records.get(KIND, frameworkId), pending.value)) {
+      this.#pendingWrites.delete(frameworkId);
       return;
     }
     const fields = { frameworkId, reason };
-    this.#complaints.tell(
+    this.#warnings.tell(
       fields,
       'the address of a driver is not stored yet: after an election it must register again',
     );
     const timer = setTimeout(() => {
       this.#retries.delete(timer);
-      void this.#write(frameworkId, wish);
+      void this.#write(frameworkId, pending);
     }, RETRY_MS);
     this.#retries.add(timer);
   }

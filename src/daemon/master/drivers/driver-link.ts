@@ -3,24 +3,24 @@
  * temporarily.
  */
 import { SCHEDULER_STREAM_LIMITS } from '../../../http/stream-writer.js';
-import type { Link, LinkOptions } from '../../libprocess/link.js';
-import type { Outgoing } from '../../libprocess/outgoing.js';
-import type { PostOffice } from '../../libprocess/post-office.js';
+import type { LibprocessLink, LibprocessLinkOptions } from '../../libprocess/link.js';
+import type { OutgoingDriverMessage } from '../../libprocess/outgoing.js';
+import type { LibprocessTransport } from '../../libprocess/post-office.js';
 
-export interface DriverLinkOptions extends Omit<LinkOptions, 'onDrained'> {
+export interface DriverLinkOptions extends Omit<LibprocessLinkOptions, 'onDrained'> {
   onBacklog(high: boolean): void;
 }
 
 export class DriverLink {
-  readonly #link: Link;
+  readonly #link: LibprocessLink;
   readonly #options: DriverLinkOptions;
   #isBacklogged = false;
   /** Number of unresolved `holdUntil` calls. Messages are buffered while it is positive. */
   #holds = 0;
-  readonly #held: Outgoing[] = [];
+  readonly #held: OutgoingDriverMessage[] = [];
   #isClosing = false;
 
-  constructor(postOffice: Pick<PostOffice, 'link'>, options: DriverLinkOptions) {
+  constructor(postOffice: Pick<LibprocessTransport, 'link'>, options: DriverLinkOptions) {
     this.#options = options;
     this.#link = postOffice.link({
       ...options,
@@ -37,7 +37,7 @@ export class DriverLink {
     return this.#isBacklogged;
   }
 
-  send(message: Outgoing): void {
+  send(message: OutgoingDriverMessage): void {
     if (this.#holds > 0) {
       this.#held.push(message);
       return;

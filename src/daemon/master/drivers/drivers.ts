@@ -7,26 +7,26 @@ import { isRejection } from '../../../base/rejection.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { CallDecoder } from '../../../http/large/call-decoder.js';
 import { hostAndPort } from '../../../net/address.js';
-import { NOBODY } from '../../../security/caller.js';
+import { ANONYMOUS_CALLER } from '../../../security/caller.js';
 import { AuthenticateMessage } from '../../../wire/gen/internal.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import { Complaints } from '../../libprocess/complaints.js';
-import type { Incoming, PostOffice } from '../../libprocess/post-office.js';
-import { Reminder } from '../../link/reminder.js';
+import { DriverRejectionLog } from '../../libprocess/complaints.js';
+import type { IncomingDriverMessage, LibprocessTransport } from '../../libprocess/post-office.js';
+import { LogRateLimiter } from '../../link/reminder.js';
 import type { MasterView } from '../core/model/view.js';
 import type { ConnectionId } from '../core/protocol.js';
 import type { ShellEffect } from '../event-loop.js';
 import type { LeaderState } from '../http/site.js';
-import type { RecordBook } from '../registry/record-book.js';
+import type { RecordStore } from '../registry/record-book.js';
 import type { DriverAuthentication } from './authentication.js';
-import { CoreCalls, type CoreCallsOptions } from './core-calls.js';
-import { DriverBook } from './driver-book.js';
-import { frameworkIdOf, type Order, READINGS, type Registration, type Said } from './from-driver.js';
-import { Held } from './held.js';
+import { DriverCallQueue, type DriverCallQueueOptions } from './core-calls.js';
+import { DriverRecords } from './driver-book.js';
+import { frameworkIdOf, type DriverCommand, MESSAGE_TRANSLATORS, type DriverRegistration, type ParsedDriverMessage } from './from-driver.js';
+import { PendingMessages } from './held.js';
 import { readMessage } from './read-message.js';
-import { DriverSession, type Origin, type SessionSurroundings } from './session.js';
+import { DriverSession, type MessageOrigin, type DriverSessionDeps } from './session.js';
 import { frameworkError, takesEmptyPids } from './to-driver.js';
-import { closedWay, type WaysIn } from './ways-in.js';
+import { validateDriverTransport, type AllowedTransports } from './ways-in.js';
 
 /**
  * Maximum wait for agents to re-register before resuming drivers. A KILL for a task on a missing agent is dropped, and
@@ -35,19 +35,19 @@ import { closedWay, type WaysIn } from './ways-in.js';
 const AGENTS_WAIT_MS = 10_000;
 const AGENTS_POLL_MS = 100;
 /** Maximum number of unknown drivers per minute that are sent "Framework disconnected". */
-const MAX_STRANGERS = 1_000;
+const MAX_UNKNOWN_DRIVERS = 1_000;
 
 /** The driver dependencies shared by all terms. */
-export interface DriverParts extends Pick<CoreCallsOptions, 'auditor' | 'onInvalidCall'> {
-  readonly postOffice: Pick<PostOffice, 'link'>;
-  readonly records: Pick<RecordBook, 'all' | 'change' | 'get'>;
-  readonly waysIn: WaysIn;
+export interface DriverDeps extends Pick<DriverCallQueueOptions, 'auditor' | 'onInvalidCall'> {
+  readonly postOffice: Pick<LibprocessTransport, 'link'>;
+  readonly records: Pick<RecordStore, 'all' | 'change' | 'get'>;
+  readonly waysIn: AllowedTransports;
   hasOtherMasters(): boolean;
   /** Called for each attempt of a driver to authenticate. */
   onAuthenticate(): void;
 }
 
-export interface DriversOptions extends DriverParts, Pick<CoreCallsOptions, 'nextRequestId' | 'post'> {
+export interface DriverManagerOptions extends DriverDeps, Pick<DriverCallQueueOptions, 'nextRequestId' | 'post'> {
   readonly logger: Logger;
   readonly clock: Clock;
   readonly masterInfo: mesos.MasterInfo;
@@ -57,26 +57,26 @@ export interface DriversOptions extends DriverParts, Pick<CoreCallsOptions, 'nex
   nextConnectionId(): ConnectionId;
 }
 
-export class Drivers {
-  readonly #options: DriversOptions;
-  readonly #around: SessionSurroundings;
+export class DriverManager {
+  readonly #options: DriverManagerOptions;
+  readonly #sessionDeps: DriverSessionDeps;
   readonly #sessions = new Map<string, DriverSession>();
   readonly #decoder: CallDecoder;
   /** Messages received while there was no leader. */
-  readonly #early: Held<Incoming>;
-  readonly #strangers = new Set<string>();
-  readonly #nextMinute: Reminder;
+  readonly #early: PendingMessages<IncomingDriverMessage>;
+  readonly #unknownDrivers = new Set<string>();
+  readonly #nextMinute: LogRateLimiter;
   #state: 'waiting' | 'leading' | 'closed' = 'waiting';
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(options: DriversOptions) {
+  constructor(options: DriverManagerOptions) {
     const { authentication, clock, logger, masterInfo, postOffice, post, nextConnectionId, view } = options;
-    const complaints = new Complaints(logger, clock);
+    const complaints = new DriverRejectionLog(logger, clock);
     this.#options = options;
     this.#decoder = new CallDecoder(logger);
-    this.#early = new Held(clock);
-    this.#nextMinute = new Reminder(clock);
-    this.#around = {
+    this.#early = new PendingMessages(clock);
+    this.#nextMinute = new LogRateLimiter(clock);
+    this.#sessionDeps = {
       clock,
       masterInfo,
       masterPid: masterInfo.pid ?? '',
@@ -84,8 +84,8 @@ export class Drivers {
       post,
       nextConnectionId,
       complaints,
-      calls: new CoreCalls({ ...options, complaints }),
-      book: new DriverBook(options.records, complaints),
+      calls: new DriverCallQueue({ ...options, complaints }),
+      book: new DriverRecords(options.records, complaints),
       streams: new Map(),
       findFramework: (id) => view.frameworks.get(id),
       onEnded: ({ pid }) => {
@@ -99,29 +99,29 @@ export class Drivers {
   begin(): void {
     if (this.#state !== 'waiting') return;
     this.#state = 'leading';
-    this.#takeBack(this.#expectDrivers(), this.#options.clock.now().monotonicMs + AGENTS_WAIT_MS);
+    this.#resume(this.#expectDrivers(), this.#options.clock.now().monotonicMs + AGENTS_WAIT_MS);
     // Drop buffered registrations: a driver retries a current one, and a stale one would do harm.
     for (const message of this.#early.takeAll())
-      this.#read(message, (said) => {
-        if (said.kind === 'call' || said.kind === 'deactivation') this.#order(message, said);
+      this.#read(message, (parsed) => {
+        if (parsed.kind === 'call' || parsed.kind === 'deactivation') this.#order(message, parsed);
       });
   }
 
   /** Handles a message addressed to the libprocess process `master`. */
-  receive(message: Incoming): void {
+  receive(message: IncomingDriverMessage): void {
     if (this.#state === 'leading' && message.name === AuthenticateMessage.fullName) this.#options.onAuthenticate();
     if (this.#state === 'waiting') this.#hold(message);
     else if (this.#state === 'leading' && !this.#options.authentication.take(message))
-      this.#read(message, (said) => {
-        if (said.kind === 'registration') this.#register(message, said);
-        else if (said.kind === 'mistake') this.#onMistake(message, said.error);
-        else if (said.kind !== 'nothing') this.#order(message, said);
+      this.#read(message, (parsed) => {
+        if (parsed.kind === 'registration') this.#register(message, parsed);
+        else if (parsed.kind === 'mistake') this.#onInvalidRegistration(message, parsed.error);
+        else if (parsed.kind !== 'nothing') this.#order(message, parsed);
       });
   }
 
   /** Performs a core effect. Returns false if the effect is not for a driver. */
   perform(effect: ShellEffect): boolean {
-    const { calls, streams } = this.#around;
+    const { calls, streams } = this.#sessionDeps;
     switch (effect.kind) {
       case 'respond': {
         const { requestId, outcome } = effect;
@@ -145,64 +145,64 @@ export class Drivers {
     this.#state = 'closed';
     clearTimeout(this.#timer);
     for (const session of this.#sessions.values()) session.close();
-    this.#around.book.close();
+    this.#sessionDeps.book.close();
     this.#decoder.close();
     this.#options.authentication.close();
   }
 
-  #hold(message: Incoming): void {
-    const { complaints } = this.#around;
+  #hold(message: IncomingDriverMessage): void {
+    const { complaints } = this.#sessionDeps;
     const state = this.#options.leader();
     const driver = message.from;
     if (state.kind === 'following') {
       const leader = hostAndPort(state.leader.hostname, state.leader.port);
       const remedy = 'a driver that is given HOST:PORT does not look for the leader: use --zk and a zk:// address';
       complaints.tell({ driver, leader, remedy }, 'a driver calls, and this master does not lead');
-    } else if (READINGS.has(message.name) && !this.#early.add(message, message.body.length))
+    } else if (MESSAGE_TRANSLATORS.has(message.name) && !this.#early.add(message, message.body.length))
       complaints.tell({ driver }, 'too many messages of drivers wait for a leader: more are dropped');
   }
 
-  #read(message: Incoming, then: (said: Said) => void): void {
-    readMessage(this.#decoder, message, (said) => {
+  #read(message: IncomingDriverMessage, then: (parsed: ParsedDriverMessage) => void): void {
+    readMessage(this.#decoder, message, (parsed) => {
       if (this.#state === 'closed') return;
-      if (!isRejection(said)) {
-        then(said);
+      if (!isRejection(parsed)) {
+        then(parsed);
         return;
       }
-      const fields = { driver: message.from, message: message.name, reason: said.message };
-      const isUnknown = said.code === 'unimplemented';
-      this.#around.complaints.tell(fields, `a message of a driver is ${isUnknown ? 'unknown' : 'unreadable'}`);
+      const fields = { driver: message.from, message: message.name, reason: parsed.message };
+      const isUnknown = parsed.code === 'unimplemented';
+      this.#sessionDeps.complaints.tell(fields, `a message of a driver is ${isUnknown ? 'unknown' : 'unreadable'}`);
     });
   }
 
-  #register(message: Incoming, { call, force }: Registration): void {
-    const { calls } = this.#around;
+  #register(message: IncomingDriverMessage, { call, force }: DriverRegistration): void {
+    const { calls } = this.#sessionDeps;
     const { from: pid, isEncrypted, remoteIp } = message;
-    this.#options.authentication.identify(message, (who) => {
+    this.#options.authentication.identify(message, (identity) => {
       if (this.#state === 'closed') return;
-      const made = { pid, remoteIp, bytes: message.body.length, caller: isRejection(who) ? NOBODY : who, call };
-      if (isRejection(who)) calls.audit(made, 401);
-      const refusal = isRejection(who) ? who : calls.check(made);
-      if (refusal !== undefined) {
-        this.#turnAway(message, refusal.message);
+      const made = { pid, remoteIp, bytes: message.body.length, caller: isRejection(identity) ? ANONYMOUS_CALLER : identity, call };
+      if (isRejection(identity)) calls.audit(made, 401);
+      const error = isRejection(identity) ? identity : calls.check(made);
+      if (error !== undefined) {
+        this.#sendError(message, error.message);
         if (!this.#sessions.has(pid)) this.#options.authentication.forget(pid);
         return;
       }
       const session = this.#sessions.get(pid) ?? this.#open(pid, isEncrypted);
       // Drivers log a warning for each offer without a pid, so omit it only with multiple masters.
-      const offerPid = this.#options.hasOtherMasters() && takesEmptyPids(message) ? '' : this.#around.masterPid;
+      const offerPid = this.#options.hasOtherMasters() && takesEmptyPids(message) ? '' : this.#sessionDeps.masterPid;
       if (session.isEncrypted === isEncrypted) session.register({ ...made, force, offerPid });
     });
   }
 
-  #onMistake(message: Incoming, error: string): void {
+  #onInvalidRegistration(message: IncomingDriverMessage, error: string): void {
     if (!this.#sessions.has(message.from) || this.#options.authentication.senderOf(message) !== undefined)
-      this.#turnAway(message, error);
+      this.#sendError(message, error);
   }
 
-  #order(message: Incoming, order: Order): void {
+  #order(message: IncomingDriverMessage, order: DriverCommand): void {
     const session = this.#sessions.get(message.from);
-    if (session === undefined) this.#answerStranger(message, order);
+    if (session === undefined) this.#rejectUnknownDriver(message, order);
     else if (session.isEncrypted === message.isEncrypted) {
       const caller = this.#options.authentication.senderOf(message);
       if (isRejection(caller)) session.stopOffers();
@@ -215,22 +215,22 @@ export class Drivers {
    * Sends an error to a driver without a session. It would consider itself connected forever; the error aborts it so
    * that it gets restarted.
    */
-  #answerStranger(message: Incoming, order: Order): void {
+  #rejectUnknownDriver(message: IncomingDriverMessage, order: DriverCommand): void {
     const frameworkId = frameworkIdOf(order);
     const fields = { driver: message.from, frameworkId };
     // These are the final messages of a driver that is shutting down anyway.
     if (order.kind === 'deactivation' || order.call.type === 'TEARDOWN' || order.call.type === 'ACKNOWLEDGE') return;
-    if (this.#nextMinute.isDue()) this.#strangers.clear();
-    if (this.#around.findFramework(frameworkId)?.connected === true)
-      this.#around.complaints.tell(fields, 'a driver speaks for a framework that is not its own');
-    else if (!this.#strangers.has(message.from) && this.#strangers.size < MAX_STRANGERS) {
-      this.#strangers.add(message.from);
-      this.#turnAway(message, 'Framework disconnected');
+    if (this.#nextMinute.isDue()) this.#unknownDrivers.clear();
+    if (this.#sessionDeps.findFramework(frameworkId)?.connected === true)
+      this.#sessionDeps.complaints.tell(fields, 'a driver speaks for a framework that is not its own');
+    else if (!this.#unknownDrivers.has(message.from) && this.#unknownDrivers.size < MAX_UNKNOWN_DRIVERS) {
+      this.#unknownDrivers.add(message.from);
+      this.#sendError(message, 'Framework disconnected');
     }
   }
 
-  #turnAway({ from: to, isEncrypted }: Incoming, reason: string): void {
-    const { complaints, masterPid: from, postOffice } = this.#around;
+  #sendError({ from: to, isEncrypted }: IncomingDriverMessage, reason: string): void {
+    const { complaints, masterPid: from, postOffice } = this.#sessionDeps;
     complaints.tell({ driver: to, reason }, 'a driver is turned away');
     const { name, body } = frameworkError(reason);
     const link = postOffice.link({ from, to, isEncrypted, onExited: () => undefined });
@@ -239,14 +239,14 @@ export class Drivers {
   }
 
   #open(pid: string, isEncrypted: boolean): DriverSession {
-    const session = new DriverSession(this.#around, pid, isEncrypted);
+    const session = new DriverSession(this.#sessionDeps, pid, isEncrypted);
     this.#sessions.set(pid, session);
     return session;
   }
 
-  #expectDrivers(): ReadonlyMap<DriverSession, Origin> {
-    const { book, complaints, findFramework, masterPid } = this.#around;
-    const expected = new Map<DriverSession, Origin>();
+  #expectDrivers(): ReadonlyMap<DriverSession, MessageOrigin> {
+    const { book, complaints, findFramework, masterPid } = this.#sessionDeps;
+    const expected = new Map<DriverSession, MessageOrigin>();
     for (const [frameworkId, stored] of book.all()) {
       const { pid, encrypted = false } = stored;
       if (findFramework(frameworkId) === undefined || this.#sessions.has(pid)) {
@@ -256,24 +256,24 @@ export class Drivers {
       // The driver ignores other masters, so it would never answer our offers. If it can discover the leader, it will
       // register.
       if (stored.master_pid !== masterPid) continue;
-      const who = closedWay(this.#options.waysIn, stored) ?? this.#options.authentication.recall(stored);
-      if (isRejection(who)) {
-        complaints.tell({ driver: pid, frameworkId, reason: who.message }, 'a driver is not taken back');
+      const identity = validateDriverTransport(this.#options.waysIn, stored) ?? this.#options.authentication.recall(stored);
+      if (isRejection(identity)) {
+        complaints.tell({ driver: pid, frameworkId, reason: identity.message }, 'a driver is not taken back');
         book.forget(frameworkId, pid);
         continue;
       }
       const session = this.#open(pid, encrypted);
       session.expect(frameworkId);
-      expected.set(session, { caller: who, remoteIp: stored.remote_ip, bytes: 0 });
+      expected.set(session, { caller: identity, remoteIp: stored.remote_ip, bytes: 0 });
     }
     return expected;
   }
 
   /** Resumes the expected drivers once all agents have re-registered, or at the deadline. */
-  #takeBack(expected: ReadonlyMap<DriverSession, Origin>, deadlineMs: number): void {
+  #resume(expected: ReadonlyMap<DriverSession, MessageOrigin>, deadlineMs: number): void {
     const { clock, view } = this.#options;
     if (expected.size > 0 && view.recoveredAgents.size > 0 && clock.now().monotonicMs < deadlineMs)
-      this.#timer = setTimeout(() => this.#takeBack(expected, deadlineMs), AGENTS_POLL_MS);
+      this.#timer = setTimeout(() => this.#resume(expected, deadlineMs), AGENTS_POLL_MS);
     else for (const [session, origin] of expected) session.takeBack(origin);
   }
 }

@@ -4,7 +4,7 @@ import type * as mesos from '../../../wire/gen/mesos.js';
 import * as scheduler from '../../../wire/gen/scheduler.js';
 import type { MessageType } from '../../../wire/schema.js';
 
-export interface Registration {
+export interface DriverRegistration {
   readonly kind: 'registration';
   /** The equivalent SUBSCRIBE call. */
   readonly call: scheduler.Call;
@@ -12,33 +12,33 @@ export interface Registration {
 }
 
 /** A message that only a registered driver may send. */
-export type Order =
+export type DriverCommand =
   | { readonly kind: 'call'; readonly call: scheduler.Call }
   | { readonly kind: 'deactivation'; readonly frameworkId: string };
 
-export type Said =
-  | Registration
-  | Order
+export type ParsedDriverMessage =
+  | DriverRegistration
+  | DriverCommand
   /** An invalid registration. `error` is sent to the driver. */
   | { readonly kind: 'mistake'; readonly error: string }
   | { readonly kind: 'nothing' };
 
-export interface Reading<T extends object = object> {
+export interface MessageTranslator<T extends object = object> {
   readonly type: MessageType<T>;
-  meaning(message: T): Said;
+  meaning(message: T): ParsedDriverMessage;
 }
 
 /** The message name under which drivers since Mesos 0.22 send calls. Their format matches v1, except for SUBSCRIBE. */
-export const CALL = 'mesos.scheduler.Call';
+export const CALL_MESSAGE_NAME = 'mesos.scheduler.Call';
 
-const NOTHING: Said = { kind: 'nothing' };
+const NOTHING: ParsedDriverMessage = { kind: 'nothing' };
 const UUID_BYTES = 16;
 
-function row<T extends object>(type: MessageType<T>, meaning: (message: T) => Said): [string, Reading] {
+function row<T extends object>(type: MessageType<T>, meaning: (message: T) => ParsedDriverMessage): [string, MessageTranslator] {
   return [type.fullName, { type, meaning }];
 }
 
-export const READINGS: ReadonlyMap<string, Reading> = new Map([
+export const MESSAGE_TRANSLATORS: ReadonlyMap<string, MessageTranslator> = new Map([
   row(internal.RegisterFrameworkMessage, ({ framework }) =>
     hasId(framework) ? mistake("Registering with 'id' already set") : registration(framework, false),
   ),
@@ -73,17 +73,17 @@ export const READINGS: ReadonlyMap<string, Reading> = new Map([
   row(internal.FrameworkToExecutorMessage, ({ framework_id, slave_id: agent_id, executor_id, data }) =>
     order({ framework_id, type: 'MESSAGE', message: { agent_id, executor_id, data } }),
   ),
-  [CALL, row(scheduler.Call, ofCall)[1]],
+  [CALL_MESSAGE_NAME, row(scheduler.Call, ofCall)[1]],
 ]);
 
-/** Translates a `CALL` message of type SUBSCRIBE. */
-export function subscription({ framework_id, subscribe }: internal.SubscribeCall): Said {
+/** Translates a `CALL_MESSAGE_NAME` message of type SUBSCRIBE. */
+export function subscription({ framework_id, subscribe }: internal.SubscribeCall): ParsedDriverMessage {
   if (subscribe === undefined) return mistake("Expecting 'subscribe' to be present");
   const { force = false, ...asInV1 } = subscribe;
   return { kind: 'registration', force, call: { framework_id, type: 'SUBSCRIBE', subscribe: asInV1 } };
 }
 
-function ofCall(call: scheduler.Call): Said {
+function ofCall(call: scheduler.Call): ParsedDriverMessage {
   if (call.type === 'ACKNOWLEDGE_OPERATION_STATUS' || call.type === 'RECONCILE_OPERATIONS') return NOTHING;
   const { framework_id, accept } = call;
   if (call.type !== 'ACCEPT' || accept === undefined) return order(call);
@@ -95,7 +95,7 @@ function ofCall(call: scheduler.Call): Said {
   );
 }
 
-function launch({ framework_id, offer_id, offer_ids = [], tasks = [], filters }: internal.LaunchTasksMessage): Said {
+function launch({ framework_id, offer_id, offer_ids = [], tasks = [], filters }: internal.LaunchTasksMessage): ParsedDriverMessage {
   // Mesos 0.17 to 0.19 name a single offer in both fields.
   const ids = offer_ids.length === 0 && offer_id !== undefined ? [offer_id] : offer_ids;
   if (tasks.length === 0) return order({ framework_id, type: 'DECLINE', decline: { offer_ids: ids, filters } });
@@ -103,24 +103,24 @@ function launch({ framework_id, offer_id, offer_ids = [], tasks = [], filters }:
   return order({ framework_id, type: 'ACCEPT', accept: { offer_ids: ids, operations, filters } });
 }
 
-export function registration(framework_info: mesos.FrameworkInfo, force: boolean): Registration {
+export function registration(framework_info: mesos.FrameworkInfo, force: boolean): DriverRegistration {
   const call: scheduler.Call = { framework_id: framework_info.id, type: 'SUBSCRIBE', subscribe: { framework_info } };
   return { kind: 'registration', force, call };
 }
 
 /** Returns the message's framework id, or '' for a first registration. */
-export function frameworkIdOf(said: Order | Registration): string {
-  return said.kind === 'deactivation' ? said.frameworkId : (said.call.framework_id?.value ?? '');
+export function frameworkIdOf(parsed: DriverCommand | DriverRegistration): string {
+  return parsed.kind === 'deactivation' ? parsed.frameworkId : (parsed.call.framework_id?.value ?? '');
 }
 
 function hasId({ id }: mesos.FrameworkInfo): boolean {
   return (id?.value ?? '') !== '';
 }
 
-function order(call: scheduler.Call): Said {
+function order(call: scheduler.Call): ParsedDriverMessage {
   return { kind: 'call', call };
 }
 
-function mistake(error: string): Said {
+function mistake(error: string): ParsedDriverMessage {
   return { kind: 'mistake', error };
 }

@@ -9,7 +9,7 @@ const MAX_BYTES = 32 * 1024 * 1024;
 /** Older messages are dropped, because their sender has given up on them. */
 const MAX_AGE_MS = 60_000;
 
-export class Held<T> {
+export class PendingMessages<T> {
   readonly #clock: Clock;
   readonly #entries: { readonly item: T; readonly bytes: number; readonly untilMs: number }[] = [];
   #bytes = 0;

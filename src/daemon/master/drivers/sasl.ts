@@ -7,28 +7,28 @@
  */
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import type { Caller } from '../../../security/caller.js';
-import { type CramAnswer, createChallenge, readCramAnswer } from '../../../security/tokens/cram-md5.js';
+import { type CramResponse, createChallenge, parseCramResponse } from '../../../security/tokens/cram-md5.js';
 import { decodeProtobuf } from '../../../wire/codec.js';
 import * as internal from '../../../wire/gen/internal.js';
 import type { MessageType } from '../../../wire/schema.js';
-import type { Link } from '../../libprocess/link.js';
-import { outgoing } from '../../libprocess/outgoing.js';
-import type { Incoming, PostOffice } from '../../libprocess/post-office.js';
+import type { LibprocessLink } from '../../libprocess/link.js';
+import { encodeDriverMessage } from '../../libprocess/outgoing.js';
+import type { IncomingDriverMessage, LibprocessTransport } from '../../libprocess/post-office.js';
 
 export interface SaslOptions {
-  readonly postOffice: Pick<PostOffice, 'link'>;
+  readonly postOffice: Pick<LibprocessTransport, 'link'>;
   /** Our UPID. */
   readonly pid: string;
   /** Verifies a response. A driver treats `unauthenticated` as final and retries after any other rejection. */
-  judge(answer: CramAnswer, remoteIp: string): Caller | Rejection;
+  judge(answer: CramResponse, remoteIp: string): Caller | Rejection;
   /** Reports the result of an exchange. `last` is the driver's last message. */
-  onEnded(scheduler: string, outcome: Caller | Rejection, last: Incoming): void;
+  onEnded(scheduler: string, outcome: Caller | Rejection, last: IncomingDriverMessage): void;
 }
 
 interface Exchange {
   readonly scheduler: string;
-  readonly first: Incoming;
-  readonly link: Link;
+  readonly first: IncomingDriverMessage;
+  readonly link: LibprocessLink;
   readonly deadline: NodeJS.Timeout;
   challenge?: Uint8Array;
 }
@@ -38,7 +38,7 @@ const MECHANISM = 'CRAM-MD5';
 const TIMEOUT_MS = 15_000;
 /** Limit on concurrent exchanges. Each holds a link, and unauthenticated clients can start them. */
 const MAX_EXCHANGES = 512;
-const MAX_OF_ADDRESS = 64;
+const MAX_PER_ADDRESS = 64;
 const MAX_MESSAGE_BYTES = 1024;
 
 export class SaslExchanges {
@@ -51,23 +51,23 @@ export class SaslExchanges {
   }
 
   /** Handles the message if it belongs to SASL, and returns whether it did. */
-  take(message: Incoming): boolean {
+  take(message: IncomingDriverMessage): boolean {
     switch (message.name) {
       case internal.AuthenticateMessage.fullName:
         this.#begin(message);
         return true;
       case internal.AuthenticationStartMessage.fullName:
-        this.#goOn(message, (exchange) => this.#challenge(exchange, message));
+        this.#continue(message, (exchange) => this.#challenge(exchange, message));
         return true;
       case internal.AuthenticationStepMessage.fullName:
-        this.#goOn(message, (exchange) => this.#end(exchange, this.#judge(exchange, message), message));
+        this.#continue(message, (exchange) => this.#end(exchange, this.#verify(exchange, message), message));
         return true;
       default:
         return false;
     }
   }
 
-  isUnderWay(scheduler: string): boolean {
+  isInProgress(scheduler: string): boolean {
     return [...this.#exchanges.values()].some((exchange) => exchange.scheduler === scheduler);
   }
 
@@ -75,7 +75,7 @@ export class SaslExchanges {
     for (const exchange of this.#exchanges.values()) this.#drop(exchange);
   }
 
-  #begin(first: Incoming): void {
+  #begin(first: IncomingDriverMessage): void {
     const { from, isEncrypted, remoteIp } = first;
     const named = read(internal.AuthenticateMessage, first)?.pid;
     const scheduler = named === undefined ? undefined : first.pidOf(named);
@@ -86,15 +86,15 @@ export class SaslExchanges {
     for (const other of this.#exchanges.values())
       if (other.scheduler === scheduler) this.#drop(other);
       else if (other.first.from === from) this.#end(other, reject('conflict', 'Another exchange began'), first);
-    this.#makeRoom(remoteIp);
-    const giveUp = (why: string) => this.#end(exchange, reject('unavailable', why), first);
+    this.#evictOldest(remoteIp);
+    const abort = (why: string) => this.#end(exchange, reject('unavailable', why), first);
     const link = this.#options.postOffice.link({
       from: this.#options.pid,
       to: from,
       isEncrypted,
-      onExited: (why) => giveUp(`${from} cannot be reached: ${why}`),
+      onExited: (why) => abort(`${from} cannot be reached: ${why}`),
     });
-    const deadline = setTimeout(giveUp, TIMEOUT_MS, 'The exchange took too long');
+    const deadline = setTimeout(abort, TIMEOUT_MS, 'The exchange took too long');
     const exchange: Exchange = { scheduler, first, link, deadline };
     this.#exchanges.set(from, exchange);
     send(link, internal.AuthenticationMechanismsMessage, { mechanisms: [MECHANISM] });
@@ -103,19 +103,19 @@ export class SaslExchanges {
   /**
    * Evicts the oldest exchange at the limit, so that a client that never finishes its exchanges cannot lock out others.
    */
-  #makeRoom(remoteIp: string): void {
+  #evictOldest(remoteIp: string): void {
     const all = [...this.#exchanges.values()];
     const theirs = all.filter(({ first }) => first.remoteIp === remoteIp);
-    const [oldest] = theirs.length >= MAX_OF_ADDRESS ? theirs : all.length >= MAX_EXCHANGES ? all : [];
+    const [oldest] = theirs.length >= MAX_PER_ADDRESS ? theirs : all.length >= MAX_EXCHANGES ? all : [];
     if (oldest !== undefined) this.#end(oldest, reject('too-many', 'Too many exchanges are under way'), oldest.first);
   }
 
-  #goOn({ from, isEncrypted, remoteIp }: Incoming, step: (exchange: Exchange) => void): void {
+  #continue({ from, isEncrypted, remoteIp }: IncomingDriverMessage, step: (exchange: Exchange) => void): void {
     const exchange = this.#exchanges.get(from);
     if (exchange?.first.remoteIp === remoteIp && exchange.first.isEncrypted === isEncrypted) step(exchange);
   }
 
-  #challenge(exchange: Exchange, message: Incoming): void {
+  #challenge(exchange: Exchange, message: IncomingDriverMessage): void {
     const mechanism = read(internal.AuthenticationStartMessage, message)?.mechanism;
     if (mechanism !== MECHANISM || exchange.challenge !== undefined) {
       this.#end(exchange, reject('invalid', `Expecting one start, of the mechanism ${MECHANISM}`), message);
@@ -125,16 +125,16 @@ export class SaslExchanges {
     send(exchange.link, internal.AuthenticationStepMessage, { data: exchange.challenge });
   }
 
-  #judge({ challenge }: Exchange, message: Incoming): Caller | Rejection {
+  #verify({ challenge }: Exchange, message: IncomingDriverMessage): Caller | Rejection {
     if (challenge === undefined) return reject('invalid', "Unexpected authentication 'step' received");
     const data = read(internal.AuthenticationStepMessage, message)?.data;
-    const answer = data && readCramAnswer(challenge, data);
+    const answer = data && parseCramResponse(challenge, data);
     return answer === undefined
       ? reject('unauthenticated', 'The answer is not a principal and a digest')
       : this.#options.judge(answer, message.remoteIp);
   }
 
-  #end(exchange: Exchange, outcome: Caller | Rejection, last: Incoming): void {
+  #end(exchange: Exchange, outcome: Caller | Rejection, last: IncomingDriverMessage): void {
     const { link, scheduler } = exchange;
     if (!isRejection(outcome)) send(link, internal.AuthenticationCompletedMessage, {});
     else if (outcome.code === 'unauthenticated') send(link, internal.AuthenticationFailedMessage, {});
@@ -150,12 +150,12 @@ export class SaslExchanges {
   }
 }
 
-function read<T extends object>(type: MessageType<T>, { body }: Incoming): T | undefined {
+function read<T extends object>(type: MessageType<T>, { body }: IncomingDriverMessage): T | undefined {
   const message = body.length > MAX_MESSAGE_BYTES ? undefined : decodeProtobuf(type, body);
   return isRejection(message) ? undefined : message;
 }
 
-function send<T extends object>(link: Link, type: MessageType<T>, message: T): void {
-  const { name, body } = outgoing(type, message);
+function send<T extends object>(link: LibprocessLink, type: MessageType<T>, message: T): void {
+  const { name, body } = encodeDriverMessage(type, message);
   link.send(name, body);
 }

@@ -13,28 +13,28 @@ import { type Rejection, reject } from '../../../base/rejection.js';
 import { randomUuid } from '../../../base/system/random.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../wire/gen/scheduler.js';
-import type { Complaints } from '../../libprocess/complaints.js';
-import type { PostOffice } from '../../libprocess/post-office.js';
+import type { DriverRejectionLog } from '../../libprocess/complaints.js';
+import type { LibprocessTransport } from '../../libprocess/post-office.js';
 import type { FrameworkView } from '../core/model/view.js';
 import type { ConnectionId, MasterEvent } from '../core/protocol.js';
-import type { CoreCalls, DriverCall } from './core-calls.js';
-import type { DriverBook } from './driver-book.js';
+import type { DriverCallQueue, DriverCall } from './core-calls.js';
+import type { DriverRecords } from './driver-book.js';
 import { DriverLink } from './driver-link.js';
-import { frameworkIdOf, type Order, registration } from './from-driver.js';
-import { Held } from './held.js';
-import { type Addressee, frameworkError, greeting, messageOf, resourceOffers } from './to-driver.js';
+import { frameworkIdOf, type DriverCommand, registration } from './from-driver.js';
+import { PendingMessages } from './held.js';
+import { type DriverRecipient, frameworkError, registeredMessage, toDriverMessage, resourceOffers } from './to-driver.js';
 
 const REMOVED = 'Framework has been removed';
 const REMEDY = 'let the master reach that port, or set LIBPROCESS_IP and LIBPROCESS_PORT of the scheduler';
 
-export interface SessionSurroundings {
+export interface DriverSessionDeps {
   readonly clock: Clock;
   readonly masterInfo: mesos.MasterInfo;
   readonly masterPid: string;
-  readonly postOffice: Pick<PostOffice, 'link'>;
-  readonly calls: CoreCalls;
-  readonly book: DriverBook;
-  readonly complaints: Complaints;
+  readonly postOffice: Pick<LibprocessTransport, 'link'>;
+  readonly calls: DriverCallQueue;
+  readonly book: DriverRecords;
+  readonly complaints: DriverRejectionLog;
   /** Routes the core's events to sessions. */
   readonly streams: Map<ConnectionId, DriverSession>;
   findFramework(id: string): FrameworkView | undefined;
@@ -44,24 +44,24 @@ export interface SessionSurroundings {
 }
 
 /** The caller, IP address and size of a message. */
-export type Origin = Pick<DriverCall, 'bytes' | 'caller' | 'remoteIp'>;
+export type MessageOrigin = Pick<DriverCall, 'bytes' | 'caller' | 'remoteIp'>;
 
-export interface Application extends DriverCall, Pick<Addressee, 'offerPid'> {
+export interface RegistrationRequest extends DriverCall, Pick<DriverRecipient, 'offerPid'> {
   readonly force: boolean;
 }
 
-interface Wish extends Application {
+interface PendingRegistration extends RegistrationRequest {
   /** Whether the master is resuming the session after an election, without a registration from the driver. */
   readonly isTakeBack: boolean;
 }
 
-interface Subscription extends Wish {
+interface Subscription extends PendingRegistration {
   readonly connectionId: ConnectionId;
   /** Whether to reply with FrameworkReregisteredMessage instead of FrameworkRegisteredMessage. */
   readonly isAgain: boolean;
 }
 
-interface Stream extends Addressee {
+interface Stream extends DriverRecipient {
   readonly connectionId: ConnectionId;
   /**
    * Whether the session was resumed and the driver has sent nothing since. A different process may now have its
@@ -73,27 +73,27 @@ interface Stream extends Addressee {
 }
 
 export class DriverSession {
-  readonly #around: SessionSurroundings;
+  readonly #deps: DriverSessionDeps;
   readonly #link: DriverLink;
   readonly #streamId = randomUuid();
   #isReached = false;
   #isOver = false;
   /** A registration that is waiting for the link to connect. */
-  #wish: Wish | undefined;
+  #pendingRegistration: PendingRegistration | undefined;
   /** A subscription that is waiting for the core's response. */
   #subscription: Subscription | undefined;
   #stream: Stream | undefined;
   /** Set for a driver from an earlier term until it is resumed or registers. */
-  #expected: { readonly frameworkId: string; readonly orders: Held<[Order, Origin]> } | undefined;
+  #expected: { readonly frameworkId: string; readonly orders: PendingMessages<[DriverCommand, MessageOrigin]> } | undefined;
 
   constructor(
-    around: SessionSurroundings,
+    deps: DriverSessionDeps,
     readonly pid: string,
     readonly isEncrypted: boolean,
   ) {
-    this.#around = around;
-    this.#link = new DriverLink(around.postOffice, {
-      from: around.masterPid,
+    this.#deps = deps;
+    this.#link = new DriverLink(deps.postOffice, {
+      from: deps.masterPid,
       to: pid,
       isEncrypted,
       onReached: () => {
@@ -101,8 +101,8 @@ export class DriverSession {
         this.#subscribe();
       },
       onExited: (why) => this.#onExited(why),
-      onGap: () => this.#tellCore((connectionId) => ({ kind: 'driver-gap', connectionId })),
-      onBacklog: (high) => this.#tellCore((connectionId) => ({ kind: 'scheduler-backlog', connectionId, high })),
+      onGap: () => this.#postToCore((connectionId) => ({ kind: 'driver-gap', connectionId })),
+      onBacklog: (high) => this.#postToCore((connectionId) => ({ kind: 'scheduler-backlog', connectionId, high })),
     });
   }
 
@@ -111,45 +111,45 @@ export class DriverSession {
    * again.
    */
   expect(frameworkId: string): void {
-    this.#expected = { frameworkId, orders: new Held(this.#around.clock) };
+    this.#expected = { frameworkId, orders: new PendingMessages(this.#deps.clock) };
   }
 
   /** Resubscribes a driver from an earlier term. Does nothing if it has registered in the meantime. */
-  takeBack(origin: Origin): void {
-    if (this.#expected === undefined || this.#wish !== undefined || this.#subscription !== undefined) return;
-    const framework = this.#around.findFramework(this.#expected.frameworkId);
+  takeBack(origin: MessageOrigin): void {
+    if (this.#expected === undefined || this.#pendingRegistration !== undefined || this.#subscription !== undefined) return;
+    const framework = this.#deps.findFramework(this.#expected.frameworkId);
     if (framework === undefined) {
       this.#link.send(frameworkError(REMOVED));
       this.#end();
       return;
     }
     const { call } = registration(framework.info, false);
-    this.#wish = { ...origin, pid: this.pid, call, force: false, offerPid: this.#around.masterPid, isTakeBack: true };
+    this.#pendingRegistration = { ...origin, pid: this.pid, call, force: false, offerPid: this.#deps.masterPid, isTakeBack: true };
     this.#subscribe();
   }
 
   /** Handles a registration. Drivers retry until they get a reply, so duplicates are normal. */
-  register(made: Application): void {
+  register(made: RegistrationRequest): void {
     const stream = this.#stream;
     const id = made.call.framework_id?.value ?? '';
     if (stream !== undefined && id !== stream.frameworkId.value) {
       if (!stream.isPresumed) {
         // Ignore a registration with another framework's id: an error reply would abort the current framework's driver.
-        if (id === '') this.#link.send(greeting(false, stream.frameworkId, this.#around.masterInfo));
+        if (id === '') this.#link.send(registeredMessage(false, stream.frameworkId, this.#deps.masterInfo));
         return;
       }
       this.#leave(stream, false);
     }
     if (this.#subscription?.isTakeBack === false) return;
-    this.#wish = { ...made, isTakeBack: false };
+    this.#pendingRegistration = { ...made, isTakeBack: false };
     this.#subscribe();
   }
 
-  order(order: Order, origin: Origin): void {
+  order(order: DriverCommand, origin: MessageOrigin): void {
     const stream = this.#stream;
     if (stream === undefined) {
       if (this.#expected?.orders.add([order, origin], origin.bytes) === false)
-        this.#around.complaints.tell(
+        this.#deps.complaints.tell(
           { driver: this.pid },
           'too much waits for a driver to be taken back: it is dropped',
         );
@@ -157,7 +157,7 @@ export class DriverSession {
     }
     if (frameworkIdOf(order) !== stream.frameworkId.value) {
       const fields = { driver: this.pid, frameworkId: frameworkIdOf(order) };
-      this.#around.complaints.tell(fields, 'a driver speaks for a framework that is not its own');
+      this.#deps.complaints.tell(fields, 'a driver speaks for a framework that is not its own');
       return;
     }
     stream.isPresumed = false;
@@ -167,8 +167,8 @@ export class DriverSession {
 
   /** Deactivates a driver whose calls are being dropped. It cannot notice that, and would hold its offers forever. */
   stopOffers(): void {
-    if (this.#around.findFramework(this.#stream?.frameworkId.value ?? '')?.active === true)
-      this.#tellCore((connectionId) => ({ kind: 'driver-deactivated', connectionId }));
+    if (this.#deps.findFramework(this.#stream?.frameworkId.value ?? '')?.active === true)
+      this.#postToCore((connectionId) => ({ kind: 'driver-deactivated', connectionId }));
   }
 
   onEvent(connectionId: ConnectionId, event: scheduler.Event): void {
@@ -179,17 +179,17 @@ export class DriverSession {
       else if (event.error !== undefined) this.#link.send(frameworkError(event.error.message));
     } else if (connectionId === stream?.connectionId) {
       if (event.error !== undefined) stream.isEnding = true;
-      const message = messageOf(event, stream);
+      const message = toDriverMessage(event, stream);
       if (message !== undefined) this.#link.send(message);
     }
   }
 
   /** Handles a stream that the core has closed. */
   onClosed(connectionId: ConnectionId): void {
-    this.#around.streams.delete(connectionId);
+    this.#deps.streams.delete(connectionId);
     const stream = this.#stream;
     if (connectionId === this.#subscription?.connectionId) {
-      this.#giveUp(this.#subscription);
+      this.#abandon(this.#subscription);
       this.#expectNoMore();
       this.#subscribe();
     } else if (connectionId === stream?.connectionId) {
@@ -198,7 +198,7 @@ export class DriverSession {
       if (this.#subscription !== undefined) return;
       // Drivers ignore a closed link, so send an explicit error.
       if (!stream.isEnding) this.#link.send(frameworkError(REMOVED));
-      this.#around.book.forget(stream.frameworkId.value, this.pid);
+      this.#deps.book.forget(stream.frameworkId.value, this.pid);
     }
     if (this.#stream === undefined && this.#subscription === undefined) this.#end();
   }
@@ -210,24 +210,24 @@ export class DriverSession {
   close(): void {
     const stream = this.#stream;
     if (stream !== undefined)
-      for (const value of this.#around.findFramework(stream.frameworkId.value)?.offers.keys() ?? [])
+      for (const value of this.#deps.findFramework(stream.frameworkId.value)?.offers.keys() ?? [])
         this.onEvent(stream.connectionId, { type: 'RESCIND', rescind: { offer_id: { value } } });
     this.#isOver = true;
     this.#link.close();
   }
 
   #subscribe(): void {
-    const wish = this.#wish;
-    if (wish === undefined || !this.#isReached || this.#subscription !== undefined) return;
-    const { calls, streams } = this.#around;
-    const known = this.#around.findFramework(wish.call.framework_id?.value ?? '');
-    const isAgain = !wish.force && known?.recovered === false && this.#stream?.isPresumed !== true;
-    const connectionId = this.#around.nextConnectionId();
-    this.#wish = undefined;
-    this.#subscription = { ...wish, connectionId, isAgain };
+    const pending = this.#pendingRegistration;
+    if (pending === undefined || !this.#isReached || this.#subscription !== undefined) return;
+    const { calls, streams } = this.#deps;
+    const known = this.#deps.findFramework(pending.call.framework_id?.value ?? '');
+    const isAgain = !pending.force && known?.recovered === false && this.#stream?.isPresumed !== true;
+    const connectionId = this.#deps.nextConnectionId();
+    this.#pendingRegistration = undefined;
+    this.#subscription = { ...pending, connectionId, isAgain };
     streams.set(connectionId, this);
-    const driver = { pid: this.pid, force: wish.force };
-    calls.subscribe(wish, { connectionId, streamId: this.#streamId, driver }, (rejection) =>
+    const driver = { pid: this.pid, force: pending.force };
+    calls.subscribe(pending, { connectionId, streamId: this.#streamId, driver }, (rejection) =>
       this.#onRefused(connectionId, rejection),
     );
   }
@@ -241,8 +241,8 @@ export class DriverSession {
 
   #onSubscribed(subscription: Subscription, frameworkId: mesos.FrameworkID): void {
     const { caller, connectionId, isAgain, isTakeBack, offerPid, remoteIp } = subscription;
-    const { book, masterInfo, masterPid, findFramework } = this.#around;
-    const has: Addressee['has'] = (wanted) =>
+    const { book, masterInfo, masterPid, findFramework } = this.#deps;
+    const has: DriverRecipient['has'] = (wanted) =>
       findFramework(frameworkId.value)?.info.capabilities?.some(({ type }) => type === wanted) === true;
     const stream = { connectionId, frameworkId, masterPid, offerPid, has, isPresumed: isTakeBack, isEnding: false };
     this.#subscription = undefined;
@@ -254,25 +254,25 @@ export class DriverSession {
     // When resuming, send an empty offer list instead of Registered. The original driver would ignore Registered, and a
     // new driver at its address would adopt the wrong id. An empty list is harmless to both, and any other process
     // replies 404.
-    this.#link.send(isTakeBack ? resourceOffers([], masterPid) : greeting(isAgain, frameworkId, masterInfo));
-    if (this.#link.isBacklogged) this.#around.post({ kind: 'scheduler-backlog', connectionId, high: true });
+    this.#link.send(isTakeBack ? resourceOffers([], masterPid) : registeredMessage(isAgain, frameworkId, masterInfo));
+    if (this.#link.isBacklogged) this.#deps.post({ kind: 'scheduler-backlog', connectionId, high: true });
     const orders = this.#expected?.orders.takeAll() ?? [];
     this.#expectNoMore();
     for (const [order, origin] of orders) this.order(order, origin);
-    const next = this.#wish;
-    this.#wish = undefined;
+    const next = this.#pendingRegistration;
+    this.#pendingRegistration = undefined;
     if (next !== undefined) this.register(next);
   }
 
-  #call(stream: Stream, call: scheduler.Call, origin: Origin): void {
+  #call(stream: Stream, call: scheduler.Call, origin: MessageOrigin): void {
     const made = { ...origin, pid: this.pid, call };
     if (call.type === 'TEARDOWN') stream.isEnding = true;
     if (call.accept?.operations?.some(({ id }) => id !== undefined) !== true) {
-      this.#around.calls.call(made, this.#streamId);
+      this.#deps.calls.call(made, this.#streamId);
       return;
     }
     const message = "The 'id' of an operation asks for feedback, which drivers cannot get: use the v1 API";
-    this.#around.post({ kind: 'scheduler-call-refused', call, rejection: reject('invalid', message) });
+    this.#deps.post({ kind: 'scheduler-call-refused', call, rejection: reject('invalid', message) });
     this.#link.send(frameworkError(message));
     this.#deactivate(stream);
   }
@@ -280,20 +280,20 @@ export class DriverSession {
   /** Deactivates an aborted driver and deletes its record. It never runs again, so later leaders must not resume it. */
   #deactivate(stream: Stream): void {
     stream.isEnding = true;
-    this.#around.post({ kind: 'driver-deactivated', connectionId: stream.connectionId });
-    this.#around.book.forget(stream.frameworkId.value, this.pid);
+    this.#deps.post({ kind: 'driver-deactivated', connectionId: stream.connectionId });
+    this.#deps.book.forget(stream.frameworkId.value, this.pid);
   }
 
   #onExited(why: string): void {
     if (this.#isOver) return;
-    const { complaints, post } = this.#around;
+    const { complaints, post } = this.#deps;
     const fields = { driver: this.pid, reason: why };
     if (this.#stream !== undefined) this.#leave(this.#stream, this.#link.isBacklogged);
     else if (this.#expected !== undefined) complaints.tell(fields, 'a driver of before the election is not there');
     else complaints.tell({ ...fields, remedy: REMEDY }, 'a driver cannot be dialled back, and so is not registered');
     const waiting = this.#subscription;
     if (waiting !== undefined) {
-      this.#giveUp(waiting);
+      this.#abandon(waiting);
       post({ kind: 'scheduler-closed', connectionId: waiting.connectionId });
     }
     this.#end();
@@ -303,33 +303,33 @@ export class DriverSession {
    * Abandons a pending subscription. Also deletes the stored address if the previous stream closed in the meantime and
    * left it behind.
    */
-  #giveUp({ call, connectionId }: Subscription): void {
+  #abandon({ call, connectionId }: Subscription): void {
     this.#subscription = undefined;
-    this.#around.streams.delete(connectionId);
-    if (this.#stream === undefined) this.#around.book.forget(call.framework_id?.value ?? '', this.pid);
+    this.#deps.streams.delete(connectionId);
+    if (this.#stream === undefined) this.#deps.book.forget(call.framework_id?.value ?? '', this.pid);
   }
 
   #leave({ connectionId, frameworkId }: Stream, overflow: boolean): void {
     this.#stream = undefined;
-    this.#around.streams.delete(connectionId);
-    this.#around.post({ kind: 'scheduler-closed', connectionId, overflow });
-    this.#around.book.forget(frameworkId.value, this.pid);
+    this.#deps.streams.delete(connectionId);
+    this.#deps.post({ kind: 'scheduler-closed', connectionId, overflow });
+    this.#deps.book.forget(frameworkId.value, this.pid);
   }
 
   #expectNoMore(): void {
     const id = this.#expected?.frameworkId;
     this.#expected = undefined;
-    if (id !== undefined && id !== this.#stream?.frameworkId.value) this.#around.book.forget(id, this.pid);
+    if (id !== undefined && id !== this.#stream?.frameworkId.value) this.#deps.book.forget(id, this.pid);
   }
 
-  #tellCore(event: (connectionId: ConnectionId) => MasterEvent): void {
-    if (this.#stream !== undefined && !this.#isOver) this.#around.post(event(this.#stream.connectionId));
+  #postToCore(event: (connectionId: ConnectionId) => MasterEvent): void {
+    if (this.#stream !== undefined && !this.#isOver) this.#deps.post(event(this.#stream.connectionId));
   }
 
   #end(): void {
     this.#isOver = true;
     this.#expectNoMore();
     this.#link.close();
-    this.#around.onEnded(this);
+    this.#deps.onEnded(this);
   }
 }

@@ -2,10 +2,10 @@
 import * as internal from '../../../wire/gen/internal.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../wire/gen/scheduler.js';
-import { type Outgoing, outgoing } from '../../libprocess/outgoing.js';
-import type { Incoming } from '../../libprocess/post-office.js';
+import { type OutgoingDriverMessage, encodeDriverMessage } from '../../libprocess/outgoing.js';
+import type { IncomingDriverMessage } from '../../libprocess/post-office.js';
 
-export interface Addressee {
+export interface DriverRecipient {
   readonly frameworkId: mesos.FrameworkID;
   /**
    * The master's UPID, used wherever Mesos sends an agent's. Drivers send executor messages there, and the oldest also
@@ -36,16 +36,16 @@ const UNKNOWN_STATUS = -1;
 
 /**
  * Translates an event. Returns undefined if drivers have no equivalent, as for inverse offers. For SUBSCRIBED, see
- * `greeting`.
+ * `registeredMessage`.
  */
-export function messageOf(event: scheduler.Event, to: Addressee): Outgoing | undefined {
+export function toDriverMessage(event: scheduler.Event, to: DriverRecipient): OutgoingDriverMessage | undefined {
   const { offers, rescind, update, message, failure, error } = event;
   if (update !== undefined) return statusUpdate(update.status, to);
   if (offers !== undefined) return resourceOffers(offers.offers ?? [], to.offerPid);
-  if (rescind !== undefined) return outgoing(internal.RescindResourceOfferMessage, rescind);
+  if (rescind !== undefined) return encodeDriverMessage(internal.RescindResourceOfferMessage, rescind);
   if (message !== undefined) {
     const { agent_id: slave_id, executor_id, data } = message;
-    return outgoing(internal.ExecutorToFrameworkMessage, { slave_id, framework_id: to.frameworkId, executor_id, data });
+    return encodeDriverMessage(internal.ExecutorToFrameworkMessage, { slave_id, framework_id: to.frameworkId, executor_id, data });
   }
   if (failure !== undefined) return loss(failure, to);
   return error && frameworkError(error.message);
@@ -56,38 +56,38 @@ export function messageOf(event: scheduler.Event, to: Addressee): Outgoing | und
  * send executor messages to the old leader. libmesos and mesos-go use the current leader if it is empty; other drivers
  * fail.
  */
-export function takesEmptyPids({ from, userAgent = '' }: Pick<Incoming, 'from' | 'userAgent'>): boolean {
+export function takesEmptyPids({ from, userAgent = '' }: Pick<IncomingDriverMessage, 'from' | 'userAgent'>): boolean {
   return /^scheduler[-(]/.test(from) && /^(libprocess\/|Go[- ])/.test(userAgent);
 }
 
-export function greeting(isAgain: boolean, framework_id: mesos.FrameworkID, master_info: mesos.MasterInfo): Outgoing {
+export function registeredMessage(isAgain: boolean, framework_id: mesos.FrameworkID, master_info: mesos.MasterInfo): OutgoingDriverMessage {
   const type = isAgain ? internal.FrameworkReregisteredMessage : internal.FrameworkRegisteredMessage;
-  return outgoing(type, { framework_id, master_info });
+  return encodeDriverMessage(type, { framework_id, master_info });
 }
 
 /** Builds a FrameworkErrorMessage, which aborts the driver permanently. */
-export function frameworkError(message: string): Outgoing {
-  return outgoing(internal.FrameworkErrorMessage, { message });
+export function frameworkError(message: string): OutgoingDriverMessage {
+  return encodeDriverMessage(internal.FrameworkErrorMessage, { message });
 }
 
-export function resourceOffers(offers: mesos.Offer[], pid: string): Outgoing {
-  return outgoing(internal.ResourceOffersMessage, { offers, pids: offers.map(() => pid) });
+export function resourceOffers(offers: mesos.Offer[], pid: string): OutgoingDriverMessage {
+  return encodeDriverMessage(internal.ResourceOffersMessage, { offers, pids: offers.map(() => pid) });
 }
 
-function statusUpdate(given: mesos.TaskStatus, to: Addressee): Outgoing {
+function statusUpdate(given: mesos.TaskStatus, to: DriverRecipient): OutgoingDriverMessage {
   const [capability, older] = NEWER_STATES[given.state] ?? [];
   const status = capability && older && !to.has(capability) ? { ...given, state: older } : given;
   const { executor_id, agent_id: slave_id, timestamp = 0, uuid } = status;
-  return outgoing(internal.StatusUpdateMessage, {
+  return encodeDriverMessage(internal.StatusUpdateMessage, {
     update: { framework_id: to.frameworkId, executor_id, slave_id, status, timestamp, uuid: uuid ?? NO_UUID },
     pid: uuid === undefined ? undefined : to.masterPid,
   });
 }
 
-function loss(failure: scheduler.Event_Failure, { frameworkId: framework_id }: Addressee): Outgoing | undefined {
+function loss(failure: scheduler.Event_Failure, { frameworkId: framework_id }: DriverRecipient): OutgoingDriverMessage | undefined {
   const { agent_id: slave_id, executor_id, status = UNKNOWN_STATUS } = failure;
   if (slave_id === undefined) return undefined;
   return executor_id === undefined
-    ? outgoing(internal.LostSlaveMessage, { slave_id })
-    : outgoing(internal.ExitedExecutorMessage, { slave_id, framework_id, executor_id, status });
+    ? encodeDriverMessage(internal.LostSlaveMessage, { slave_id })
+    : encodeDriverMessage(internal.ExitedExecutorMessage, { slave_id, framework_id, executor_id, status });
 }

@@ -6,7 +6,7 @@
 
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import type { KeyRing } from '../../../net/key-ring.js';
-import { type Caller, isServices } from '../../../security/caller.js';
+import { type Caller, isServicesCaller } from '../../../security/caller.js';
 import type { Acls } from '../../../security/rules/acls.js';
 import { createApprover } from '../../../security/rules/create-approver.js';
 import { issueTicket } from '../../../security/tickets/tickets.js';
@@ -15,10 +15,10 @@ import type * as security from '../../../wire/gen/mesoctl-security.js';
 import { wireLevelOf } from '../accounts/kept-accounts.js';
 import type { MasterAccounts } from '../accounts/master-accounts.js';
 import { rejectionOfFailure } from '../registry/registry-result.js';
-import type { MasterSite } from './site.js';
+import type { MasterHandlerContext } from './site.js';
 
 /** The dependencies of account calls. They exist only in a secured cluster. */
-export interface AccountDesk {
+export interface AccountServices {
   readonly mode: 'optional' | 'required';
   readonly accounts: MasterAccounts;
   /** The master's identity, which signs tickets. */
@@ -42,7 +42,7 @@ export function isAccountCall(call: api.Call): call is AccountCall {
 }
 
 /** Handles WHOAMI. Any master can answer it. */
-export function whoAmI(site: MasterSite, caller: Caller): api.Response {
+export function whoAmI(context: MasterHandlerContext, caller: Caller): api.Response {
   const { expiresAtMs, level, principal, roles = [], runAs = [] } = caller;
   return {
     type: 'WHOAMI',
@@ -52,8 +52,8 @@ export function whoAmI(site: MasterSite, caller: Caller): api.Response {
       roles: [...roles],
       run_as: [...runAs],
       expires_at: expiresAtMs === undefined ? undefined : expiresAtMs / 1000,
-      security: site.desk?.mode ?? 'off',
-      ruled: isRuled(caller, site.config.acls) ? true : undefined,
+      security: context.desk?.mode ?? 'off',
+      ruled: isRestrictedByAcls(caller, context.config.acls) ? true : undefined,
     },
   };
 }
@@ -67,20 +67,20 @@ const BY_SCHEDULERS = [
 /**
  * Returns whether --acls restrict the caller in any of those actions. Account levels and roles are reported separately.
  */
-function isRuled({ isRoot, principal, proof }: Caller, acls: Acls | undefined): boolean {
+function isRestrictedByAcls({ isRoot, principal, proof }: Caller, acls: Acls | undefined): boolean {
   if (acls === undefined || isRoot === true) return false;
   // Services processes query each other only for their own data.
-  if (isServices({ principal, proof })) return false;
+  if (isServicesCaller({ principal, proof })) return false;
   const rules = createApprover({ acls, hasAccounts: false });
   return !BY_SCHEDULERS.every((action) => rules.approvesAll({ proof, principal }, action));
 }
 
-export async function answerAccountCall(
-  site: MasterSite,
+export async function handleAccountCall(
+  context: MasterHandlerContext,
   call: AccountCall,
   caller: Caller,
 ): Promise<api.Response | Rejection> {
-  const { desk } = site;
+  const { desk } = context;
   if (desk === undefined)
     return reject('conflict', 'This cluster is open: it has no accounts, and asks nobody who they are');
   if (caller.principal === undefined) {
@@ -96,7 +96,7 @@ export async function answerAccountCall(
   if (caller.level === undefined && call.type !== 'GET_TICKET')
     return reject('forbidden', `${caller.principal} has no account here: that takes one (mesoctl user create)`);
   try {
-    const answer = await answerOf(site, desk, call, caller);
+    const answer = await dispatch(context, desk, call, caller);
     return isRejection(answer) ? answer : { type: call.type, ...answer };
   } catch (error) {
     return rejectionOfFailure(error);
@@ -105,22 +105,22 @@ export async function answerAccountCall(
 
 type Body = Omit<api.Response, 'type'>;
 
-async function answerOf(
-  site: MasterSite,
-  desk: AccountDesk,
+async function dispatch(
+  context: MasterHandlerContext,
+  desk: AccountServices,
   call: AccountCall,
   caller: Caller,
 ): Promise<Body | Rejection> {
   const { accounts } = desk;
   switch (call.type) {
     case 'GET_TICKET':
-      return getTicket(site, desk, call.get_ticket?.agent_id ?? '', caller);
+      return getTicket(context, desk, call.get_ticket?.agent_id ?? '', caller);
     case 'LIST_USERS':
-      return refuseOthers(caller, 'see all accounts') ?? { users: [...accounts.users()] };
+      return requireAdmin(caller, 'see all accounts') ?? { users: [...accounts.users()] };
     case 'SET_USER':
-      return refuseOthers(caller, 'change accounts') ?? setUser(accounts, call.set_user, caller);
+      return requireAdmin(caller, 'change accounts') ?? setUser(accounts, call.set_user, caller);
     case 'DELETE_USER':
-      return refuseOthers(caller, 'delete accounts') ?? (await accounts.deleteUser(call.delete_user?.name ?? '')) ?? {};
+      return requireAdmin(caller, 'delete accounts') ?? (await accounts.deleteUser(call.delete_user?.name ?? '')) ?? {};
     case 'LIST_TOKENS':
       return listTokens(accounts, call.list_tokens?.user, caller);
     case 'CREATE_TOKEN':
@@ -131,14 +131,14 @@ async function answerOf(
 }
 
 async function getTicket(
-  site: MasterSite,
-  { keys }: AccountDesk,
+  context: MasterHandlerContext,
+  { keys }: AccountServices,
   agentId: string,
   caller: Caller,
 ): Promise<Body | Rejection> {
-  if (!site.view().agents.has(agentId)) return reject('not-found', `No agent ${agentId} is registered`);
+  if (!context.view().agents.has(agentId)) return reject('not-found', `No agent ${agentId} is registered`);
   const { identity } = keys;
-  const nowMs = site.clock.now().unixMs;
+  const nowMs = context.clock.now().unixMs;
   const { expiresAtMs, ticket } = await issueTicket(caller, { audience: agentId, identity, nowMs });
   return { ticket: { ticket, expires_at: expiresAtMs / 1000 } };
 }
@@ -156,8 +156,8 @@ async function setUser(
 /** Admins see all, others their own. */
 function listTokens(accounts: MasterAccounts, user: string | undefined, caller: Caller): Body | Rejection {
   const isOwn = user === caller.principal || (user === undefined && !isAdmin(caller));
-  const refusal = isOwn ? undefined : refuseOthers(caller, 'see tokens of others');
-  return refusal ?? { tokens: [...accounts.tokens(isOwn ? caller.principal : user)] };
+  const rejection = isOwn ? undefined : requireAdmin(caller, 'see tokens of others');
+  return rejection ?? { tokens: [...accounts.tokens(isOwn ? caller.principal : user)] };
 }
 
 async function createToken(
@@ -167,25 +167,25 @@ async function createToken(
 ): Promise<Body | Rejection> {
   const { join, user = caller.principal } = wanted;
   const isOwn = join === undefined && user === caller.principal;
-  const refusal = isOwn
+  const rejection = isOwn
     ? undefined
-    : refuseOthers(caller, join === undefined ? 'make tokens for others' : 'let nodes join');
-  if (refusal !== undefined) return refusal;
+    : requireAdmin(caller, join === undefined ? 'make tokens for others' : 'let nodes join');
+  if (rejection !== undefined) return rejection;
   const created = await accounts.createToken(join === undefined ? { ...wanted, user } : wanted, caller.principal);
   return isRejection(created) ? created : { created_token: created };
 }
 
 async function deleteToken(accounts: MasterAccounts, id: string, caller: Caller): Promise<Body | Rejection> {
   const isOwn = accounts.findToken(id)?.user === caller.principal;
-  const refusal = isOwn ? undefined : refuseOthers(caller, 'delete tokens of others');
-  return refusal ?? (await accounts.deleteToken(id)) ?? {};
+  const rejection = isOwn ? undefined : requireAdmin(caller, 'delete tokens of others');
+  return rejection ?? (await accounts.deleteToken(id)) ?? {};
 }
 
 function isAdmin({ level }: Caller): boolean {
   return level === 'admin';
 }
 
-function refuseOthers(caller: Caller, what: string): Rejection | undefined {
+function requireAdmin(caller: Caller, what: string): Rejection | undefined {
   if (isAdmin(caller)) return undefined;
   const { level = 'no account', principal } = caller;
   return reject('forbidden', `${principal} (${level}) may not ${what}: that takes level admin`);

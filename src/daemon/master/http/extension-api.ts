@@ -6,92 +6,92 @@
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import * as api from '../../../wire/gen/mesoctl-api.js';
 import { validateExtensionCall } from '../../../wire/validation/extension-call.js';
-import type { Answer, CallApi, ReceivedCall } from '../../http/handle-call.js';
-import { findThings } from '../core/read/find.js';
+import type { CallApiResult, CallApi, ReceivedCall } from '../../http/handle-call.js';
+import { findEntities } from '../core/read/find.js';
 import { describeCalls } from '../core/read/framework-calls.js';
-import { answerAccountCall, isAccountCall, whoAmI } from './account-calls.js';
-import { EXTENSION_CALL_NEEDS } from './call-needs.js';
-import { leadsOrAnswers } from './leader-only.js';
+import { handleAccountCall, isAccountCall, whoAmI } from './account-calls.js';
+import { MASTER_EXTENSION_CALL_PERMISSIONS } from './call-needs.js';
+import { requireLeader } from './leader-only.js';
 import { changeMembers, isMembershipCall, listMembers } from './members.js';
-import { answerNodeCall, isNodeCall } from './node-calls.js';
+import { handleNodeCall, isNodeCall } from './node-calls.js';
 import { describeReleases } from './releases.js';
-import { siteFor } from './sights.js';
-import type { MasterSite } from './site.js';
-import { answerStoreCall, findHolder, isStoreCall } from './store-calls.js';
-import { createWhyDesk, type WhyDesk } from './why.js';
+import { contextFor } from './sights.js';
+import type { MasterHandlerContext } from './site.js';
+import { handleStoreCall, getLeaseHolder, isStoreCall } from './store-calls.js';
+import { createWhyHandler, type WhyHandler } from './why.js';
 
 /** Raised with every addition to the API. */
 const API_VERSION = 11;
 
-export function createExtensionApi(site: MasterSite): CallApi<api.Call, api.Response> {
-  const why = createWhyDesk();
+export function createExtensionApi(context: MasterHandlerContext): CallApi<api.Call, api.Response> {
+  const why = createWhyHandler();
   return {
     realm: 'extension',
-    needs: EXTENSION_CALL_NEEDS,
+    needs: MASTER_EXTENSION_CALL_PERMISSIONS,
     call: api.Call,
     response: api.Response,
     check: (call) => validateExtensionCall(call) ?? call,
-    answer: (received) => answer(siteFor(site, received.exchange.caller), received, why),
+    answer: (received) => answer(contextFor(context, received.exchange.caller), received, why),
   };
 }
 
 async function answer(
-  site: MasterSite,
+  context: MasterHandlerContext,
   { exchange, call, format }: ReceivedCall<api.Call>,
-  askWhy: WhyDesk,
-): Promise<Answer<api.Response>> {
+  explain: WhyHandler,
+): Promise<CallApiResult<api.Response>> {
   const { caller } = exchange;
-  if (call.type === 'MEMBERS') return listMembers(site);
-  if (call.type === 'WHOAMI') return whoAmI(site, caller);
-  if (call.type === 'LEASE_GET') return findHolder(site, call);
+  if (call.type === 'MEMBERS') return listMembers(context);
+  if (call.type === 'WHOAMI') return whoAmI(context, caller);
+  if (call.type === 'LEASE_GET') return getLeaseHolder(context, call);
   // Check leadership only now, because it may have changed while the body was read.
-  if (!leadsOrAnswers(site, exchange)) return undefined;
-  if (isMembershipCall(call)) return changeMembers(site, call);
-  if (call.type === 'GET_RELEASES') return describeReleases(site);
-  if (isNodeCall(call)) return answerNodeCall(site, call);
-  if (isAccountCall(call)) return answerAccountCall(site, call, caller);
-  if (isStoreCall(call)) return answerStoreCall(site, { exchange, call, format });
+  if (!requireLeader(context, exchange)) return undefined;
+  if (isMembershipCall(call)) return changeMembers(context, call);
+  if (call.type === 'GET_RELEASES') return describeReleases(context);
+  if (isNodeCall(call)) return handleNodeCall(context, call);
+  if (isAccountCall(call)) return handleAccountCall(context, call, caller);
+  if (isStoreCall(call)) return handleStoreCall(context, { exchange, call, format });
   if (call.type === 'WHY') {
     // The explanation names competing frameworks and roles.
-    if (site.sights.of(caller) !== undefined)
+    if (context.sights.of(caller) !== undefined)
       return reject(
         'forbidden',
         'Explaining offers needs an account that may see all roles and frameworks. For your own app or job, use mesoctl why app or mesoctl why job',
       );
-    const why = await askWhy(site, call.why ?? {}, () => exchange.isClosed);
+    const why = await explain(context, call.why ?? {}, () => exchange.isClosed);
     // Check leadership again, because the query may have taken a long time.
-    if (!leadsOrAnswers(site, exchange)) return undefined;
+    if (!requireLeader(context, exchange)) return undefined;
     return isRejection(why) ? why : { type: 'WHY', why };
   }
   if (call.type === 'SUBSCRIBE') {
-    const connectionId = site.nextConnectionId();
-    const requestId = site.pending.add({ exchange, format, purpose: { kind: 'watch-stream' } });
+    const connectionId = context.nextConnectionId();
+    const requestId = context.pending.add({ exchange, format, purpose: { kind: 'watch-stream' } });
     const { subscribe = {} } = call;
-    site.post({ kind: 'watch', requestId, connectionId, caller, subscribe, info: describeCluster(site) });
+    context.post({ kind: 'watch', requestId, connectionId, caller, subscribe, info: describeCluster(context) });
   } else if (call.type === 'KILL_TASK' || call.type === 'RESIZE_TASK' || call.type === 'CHECK') {
-    const requestId = site.pending.add({
+    const requestId = context.pending.add({
       exchange,
       format,
       purpose: { kind: 'call' },
       isChange: call.type !== 'CHECK',
     });
-    site.post({ kind: 'extension-call', requestId, caller, call });
-  } else return read(site, call);
+    context.post({ kind: 'extension-call', requestId, caller, call });
+  } else return read(context, call);
   return undefined;
 }
 
 /** The calls that only read. */
-function read(site: MasterSite, call: api.Call): api.Response | Rejection {
+function read(context: MasterHandlerContext, call: api.Call): api.Response | Rejection {
   switch (call.type) {
     case 'GET_INFO':
-      return { type: 'GET_INFO', info: describeCluster(site) };
+      return { type: 'GET_INFO', info: describeCluster(context) };
     case 'FIND':
       return call.find === undefined
         ? reject('invalid', 'no question')
-        : { type: 'FIND', find: findThings(site.view(), call.find) };
+        : { type: 'FIND', find: findEntities(context.view(), call.find) };
     case 'FRAMEWORK_CALLS': {
       const id = call.framework_calls?.framework_id.value ?? '';
-      const framework_calls = describeCalls(site.view(), id);
+      const framework_calls = describeCalls(context.view(), id);
       if (framework_calls === undefined) return reject('not-found', `no framework ${id}`);
       return { type: 'FRAMEWORK_CALLS', framework_calls };
     }
@@ -100,16 +100,16 @@ function read(site: MasterSite, call: api.Call): api.Response | Rejection {
   }
 }
 
-function describeCluster(site: MasterSite): api.Response_Info {
-  const state = site.leader();
-  const { startedAtUnixMs, electedAtUnixMs } = site.view();
+function describeCluster(context: MasterHandlerContext): api.Response_Info {
+  const state = context.leader();
+  const { startedAtUnixMs, electedAtUnixMs } = context.view();
   return {
     cluster_id: state.kind === 'leading' ? state.clusterId : '',
-    term: site.view().term,
-    master_info: site.masterInfo,
+    term: context.view().term,
+    master_info: context.masterInfo,
     api_version: API_VERSION,
-    cluster_name: site.config.cluster,
-    version: site.productVersion,
+    cluster_name: context.config.cluster,
+    version: context.productVersion,
     started_at: startedAtUnixMs / 1000,
     elected_at: electedAtUnixMs === undefined ? undefined : electedAtUnixMs / 1000,
   };

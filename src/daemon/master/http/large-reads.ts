@@ -5,16 +5,16 @@
 import * as master from '../../../wire/gen/master.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { MessageFormat } from '../../../wire/media-type.js';
-import type { AgentView, FrameworkView, HoldingView, MasterView, OfferView, TaskView } from '../core/model/view.js';
-import { describeAgent, describeExecutor, describeFrameworkAlone, describeOffer } from '../core/read/v1.js';
-import type { Skeleton } from '../documents/draft.js';
+import type { AgentView, FrameworkView, AgentAllocationView, MasterView, OfferView, TaskView } from '../core/model/view.js';
+import { describeAgent, describeExecutor, describeFrameworkWithoutOffers, describeOffer } from '../core/read/v1.js';
+import type { ResponseTemplate } from '../documents/draft.js';
 import {
   EntriesPart,
-  EntryForm,
+  EntrySerializer,
   entryTypeOf,
-  fieldsOf,
+  messageTemplateOf,
   type ListField,
-  MessageForm,
+  MessageSerializer,
   MessagePart,
   MessagesPart,
 } from '../documents/message-parts.js';
@@ -34,25 +34,25 @@ export function isLargeRead(type: master.Call_Type): type is LargeRead {
 }
 
 /** Builds the response template for a call. */
-export function largeAnswer(view: MasterView, type: LargeRead, format: MessageFormat): Skeleton {
+export function largeResponseTemplate(view: MasterView, type: LargeRead, format: MessageFormat): ResponseTemplate {
   const field = { format, type: master.Response, name: FIELDS[type] };
-  return fieldsOf(format, master.Response, {
+  return messageTemplateOf(format, master.Response, {
     type,
     [field.name]: new MessagePart(field, WRITERS[format][type](view)),
   });
 }
 
 /** Builds the template of the SUBSCRIBED event, which includes the cluster state. */
-export function snapshotEvent(view: MasterView, { type, subscribed }: master.Event, format: MessageFormat): Skeleton {
+export function snapshotEvent(view: MasterView, { type, subscribed }: master.Event, format: MessageFormat): ResponseTemplate {
   const state = new MessagePart(
     { format, type: master.Event_Subscribed, name: 'get_state' },
     WRITERS[format].GET_STATE(view),
   );
-  return fieldsOf(format, master.Event, {
+  return messageTemplateOf(format, master.Event, {
     type,
     subscribed: new MessagePart(
       { format, type: master.Event, name: 'subscribed' },
-      fieldsOf(format, master.Event_Subscribed, { ...subscribed, get_state: state }),
+      messageTemplateOf(format, master.Event_Subscribed, { ...subscribed, get_state: state }),
     ),
   });
 }
@@ -60,32 +60,32 @@ export function snapshotEvent(view: MasterView, { type, subscribed }: master.Eve
 /**
  * Builds the templates for one format. There is one instance per format, because its serializers are the cache keys.
  */
-class ReadWriter implements Readonly<Record<LargeRead, (view: MasterView) => Skeleton>> {
+class ReadWriter implements Readonly<Record<LargeRead, (view: MasterView) => ResponseTemplate>> {
   readonly #format: MessageFormat;
-  readonly #tasks: EntryForm<TaskView>;
-  readonly #unreachableTasks: EntryForm<TaskView>;
-  readonly #completedTasks: EntryForm<TaskView>;
-  readonly #executors: EntryForm<HoldingView>;
-  readonly #offers: EntryForm<OfferView>;
-  readonly #frameworks: MessageForm<FrameworkView>;
-  readonly #completedFrameworks: MessageForm<FrameworkView>;
-  readonly #agents: EntryForm<AgentView>;
-  readonly #recoveredAgents: MessageForm<mesos.AgentInfo>;
+  readonly #tasks: EntrySerializer<TaskView>;
+  readonly #unreachableTasks: EntrySerializer<TaskView>;
+  readonly #completedTasks: EntrySerializer<TaskView>;
+  readonly #executors: EntrySerializer<AgentAllocationView>;
+  readonly #offers: EntrySerializer<OfferView>;
+  readonly #frameworks: MessageSerializer<FrameworkView>;
+  readonly #completedFrameworks: MessageSerializer<FrameworkView>;
+  readonly #agents: EntrySerializer<AgentView>;
+  readonly #recoveredAgents: MessageSerializer<mesos.AgentInfo>;
 
   constructor(format: MessageFormat) {
     this.#format = format;
     const taskList = (name: keyof master.Response_GetTasks) =>
-      new EntryForm<TaskView>({ format, type: master.Response_GetTasks, name }, ({ message }) => [message]);
+      new EntrySerializer<TaskView>({ format, type: master.Response_GetTasks, name }, ({ message }) => [message]);
     this.#tasks = taskList('tasks');
     this.#unreachableTasks = taskList('unreachable_tasks');
     this.#completedTasks = taskList('completed_tasks');
-    this.#executors = new EntryForm({ format, type: master.Response_GetExecutors, name: 'executors' }, (holding) =>
+    this.#executors = new EntrySerializer({ format, type: master.Response_GetExecutors, name: 'executors' }, (holding) =>
       Array.from(holding.executors.values(), describeExecutor),
     );
     const offers = { format, type: master.Response_GetFrameworks_Framework, name: 'offers' };
-    this.#offers = new EntryForm(offers, (offer) => [describeOffer(offer)]);
+    this.#offers = new EntrySerializer(offers, (offer) => [describeOffer(offer)]);
     const frameworkList = (name: keyof master.Response_GetFrameworks) =>
-      new MessageForm<FrameworkView>(
+      new MessageSerializer<FrameworkView>(
         { format, type: master.Response_GetFrameworks, name },
         (framework) => this.#framework(framework),
         (framework) => framework.sums(),
@@ -97,15 +97,15 @@ class ReadWriter implements Readonly<Record<LargeRead, (view: MasterView) => Ske
       type: master.Response_GetAgents,
       name,
     });
-    this.#agents = new EntryForm(agentList('agents'), (agent) => [describeAgent(agent)]);
+    this.#agents = new EntrySerializer(agentList('agents'), (agent) => [describeAgent(agent)]);
     const recovered = agentList('recovered_agents');
-    this.#recoveredAgents = new MessageForm(recovered, (info) => fieldsOf(format, entryTypeOf(recovered), info));
+    this.#recoveredAgents = new MessageSerializer(recovered, (info) => messageTemplateOf(format, entryTypeOf(recovered), info));
   }
 
-  GET_STATE(view: MasterView): Skeleton {
+  GET_STATE(view: MasterView): ResponseTemplate {
     const part = (type: Exclude<LargeRead, 'GET_STATE'>) =>
       new MessagePart({ format: this.#format, type: master.Response_GetState, name: FIELDS[type] }, this[type](view));
-    return fieldsOf(this.#format, master.Response_GetState, {
+    return messageTemplateOf(this.#format, master.Response_GetState, {
       get_tasks: part('GET_TASKS'),
       get_executors: part('GET_EXECUTORS'),
       get_frameworks: part('GET_FRAMEWORKS'),
@@ -113,9 +113,9 @@ class ReadWriter implements Readonly<Record<LargeRead, (view: MasterView) => Ske
     });
   }
 
-  GET_TASKS({ frameworks, completedFrameworks }: MasterView): Skeleton {
+  GET_TASKS({ frameworks, completedFrameworks }: MasterView): ResponseTemplate {
     const all = [...frameworks.values(), ...completedFrameworks.values()];
-    return fieldsOf(this.#format, master.Response_GetTasks, {
+    return messageTemplateOf(this.#format, master.Response_GetTasks, {
       tasks: new EntriesPart(
         all.map(({ tasks }) => tasks.pages),
         this.#tasks,
@@ -131,28 +131,28 @@ class ReadWriter implements Readonly<Record<LargeRead, (view: MasterView) => Ske
     });
   }
 
-  GET_EXECUTORS({ frameworks }: MasterView): Skeleton {
-    const books = Array.from(frameworks.values(), ({ holdings }) => holdings.pages);
-    return fieldsOf(this.#format, master.Response_GetExecutors, { executors: new EntriesPart(books, this.#executors) });
+  GET_EXECUTORS({ frameworks }: MasterView): ResponseTemplate {
+    const collections = Array.from(frameworks.values(), ({ holdings }) => holdings.pages);
+    return messageTemplateOf(this.#format, master.Response_GetExecutors, { executors: new EntriesPart(collections, this.#executors) });
   }
 
-  GET_FRAMEWORKS({ frameworks, completedFrameworks }: MasterView): Skeleton {
-    return fieldsOf(this.#format, master.Response_GetFrameworks, {
+  GET_FRAMEWORKS({ frameworks, completedFrameworks }: MasterView): ResponseTemplate {
+    return messageTemplateOf(this.#format, master.Response_GetFrameworks, {
       frameworks: new MessagesPart([...frameworks.values()], this.#frameworks),
       completed_frameworks: new MessagesPart([...completedFrameworks.values()], this.#completedFrameworks),
     });
   }
 
-  GET_AGENTS({ agents, recoveredAgents }: MasterView): Skeleton {
-    return fieldsOf(this.#format, master.Response_GetAgents, {
+  GET_AGENTS({ agents, recoveredAgents }: MasterView): ResponseTemplate {
+    return messageTemplateOf(this.#format, master.Response_GetAgents, {
       agents: new EntriesPart([agents.pages], this.#agents),
       recovered_agents: new MessagesPart([...recoveredAgents.values()], this.#recoveredAgents),
     });
   }
 
-  #framework(framework: FrameworkView): Skeleton {
-    return fieldsOf(this.#format, master.Response_GetFrameworks_Framework, {
-      ...describeFrameworkAlone(framework),
+  #framework(framework: FrameworkView): ResponseTemplate {
+    return messageTemplateOf(this.#format, master.Response_GetFrameworks_Framework, {
+      ...describeFrameworkWithoutOffers(framework),
       offers: new EntriesPart([framework.offers.pages], this.#offers),
     });
   }

@@ -3,7 +3,7 @@
  * See docs/protocol.md#older-endpoints.
  */
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
-import { lineOfCall } from '../../../http/audit/auditor.js';
+import { auditLineOfCall } from '../../../http/audit/auditor.js';
 import type { Exchange } from '../../../http/exchange.js';
 import { MAX_OPERATOR_BODY_BYTES } from '../../../http/http-limits.js';
 import type * as master from '../../../wire/gen/master.js';
@@ -11,30 +11,30 @@ import { decodeJsonValue, parseJsonText } from '../../../wire/json.js';
 import { decodeJsonText } from '../../../wire/message-body.js';
 import type { MessageType } from '../../../wire/schema.js';
 import { validateMasterCall } from '../../../wire/validation/master-call.js';
-import { OPERATOR_CALL_NEEDS } from './call-needs.js';
-import { leadsOrAnswers } from './leader-only.js';
-import type { MasterSite } from './site.js';
+import { MASTER_CALL_PERMISSIONS } from './call-needs.js';
+import { requireLeader } from './leader-only.js';
+import type { MasterHandlerContext } from './site.js';
 
 /** Converts the request body to an operator call with `read`, validates it, and posts it to the core. */
 export async function postCall(
-  site: MasterSite,
+  context: MasterHandlerContext,
   exchange: Exchange,
   read: (body: string) => master.Call | Rejection,
 ): Promise<void> {
   const body = await exchange.readBody(MAX_OPERATOR_BODY_BYTES);
   const text = isRejection(body) ? body : decodeJsonText(body);
   const call = isRejection(text) ? text : read(text);
-  const complaint = isRejection(call) ? call : validateMasterCall(call);
-  if (isRejection(call) || complaint !== undefined) {
-    if (complaint !== undefined) exchange.reject(complaint);
+  const error = isRejection(call) ? call : validateMasterCall(call);
+  if (isRejection(call) || error !== undefined) {
+    if (error !== undefined) exchange.reject(error);
     return;
   }
   // Check again, because leadership may have been lost while the body was read.
-  if (!leadsOrAnswers(site, exchange)) return;
+  if (!requireLeader(context, exchange)) return;
   const { type = 'UNKNOWN' } = call;
-  exchange.tellAuditor(() => lineOfCall(type, OPERATOR_CALL_NEEDS[type], call));
-  const requestId = site.pending.add({ exchange, format: 'json', purpose: { kind: 'call' }, isChange: true });
-  site.post({ kind: 'operator-call', requestId, caller: exchange.caller, call });
+  exchange.tellAuditor(() => auditLineOfCall(type, MASTER_CALL_PERMISSIONS[type], call));
+  const requestId = context.pending.add({ exchange, format: 'json', purpose: { kind: 'call' }, isChange: true });
+  context.post({ kind: 'operator-call', requestId, caller: exchange.caller, call });
 }
 
 /** Parses a JSON array of messages. `expected` describes the items in errors, as in "machines with hostname and ip". */

@@ -7,37 +7,37 @@ import type { Exchange } from '../../../http/exchange.js';
 import * as maintenance from '../../../wire/gen/maintenance.js';
 import * as mesos from '../../../wire/gen/mesos.js';
 import { decodeJson, encodeJson } from '../../../wire/json.js';
-import { passesBarrier } from './leader-only.js';
+import { awaitReadBarrier } from './leader-only.js';
 import { postCall, readList } from './legacy-call.js';
 import { maintenanceSchedule, maintenanceStatus } from './registry-reads.js';
-import type { MasterSite } from './site.js';
+import type { MasterHandlerContext } from './site.js';
 
-export async function handleMaintenanceSchedule(site: MasterSite, exchange: Exchange): Promise<void> {
+export async function handleMaintenanceSchedule(context: MasterHandlerContext, exchange: Exchange): Promise<void> {
   if (exchange.method === 'POST')
-    await postCall(site, exchange, (body) => {
+    await postCall(context, exchange, (body) => {
       const schedule = decodeJson(maintenance.Schedule, body);
       return isRejection(schedule)
         ? schedule
         : { type: 'UPDATE_MAINTENANCE_SCHEDULE', update_maintenance_schedule: { schedule } };
     });
-  else if (await passesBarrier(site, exchange))
-    exchange.sendJson(encodeJson(maintenance.Schedule, maintenanceSchedule(site.view())));
+  else if (await awaitReadBarrier(context, exchange))
+    exchange.sendJson(encodeJson(maintenance.Schedule, maintenanceSchedule(context.view())));
 }
 
-export async function handleMaintenanceStatus(site: MasterSite, exchange: Exchange): Promise<void> {
-  if (await passesBarrier(site, exchange))
-    exchange.sendJson(encodeJson(maintenance.ClusterStatus, maintenanceStatus(site.view())));
+export async function handleMaintenanceStatus(context: MasterHandlerContext, exchange: Exchange): Promise<void> {
+  if (await awaitReadBarrier(context, exchange))
+    exchange.sendJson(encodeJson(maintenance.ClusterStatus, maintenanceStatus(context.view())));
 }
 
-export function handleMachineDown(site: MasterSite, exchange: Exchange): Promise<void> {
-  return postCall(site, exchange, (body) => {
+export function handleMachineDown(context: MasterHandlerContext, exchange: Exchange): Promise<void> {
+  return postCall(context, exchange, (body) => {
     const machines = parseMachines(body);
     return isRejection(machines) ? machines : { type: 'START_MAINTENANCE', start_maintenance: { machines } };
   });
 }
 
-export function handleMachineUp(site: MasterSite, exchange: Exchange): Promise<void> {
-  return postCall(site, exchange, (body) => {
+export function handleMachineUp(context: MasterHandlerContext, exchange: Exchange): Promise<void> {
+  return postCall(context, exchange, (body) => {
     const machines = parseMachines(body);
     return isRejection(machines) ? machines : { type: 'STOP_MAINTENANCE', stop_maintenance: { machines } };
   });

@@ -52,7 +52,7 @@ export const handleTeardown = formEndpoint((form) => {
 });
 
 function formEndpoint(read: (form: URLSearchParams) => master.Call | Rejection): MasterHandler {
-  return (site, exchange) => postCall(site, exchange, (body) => read(parseMesosQuery(body)));
+  return (context, exchange) => postCall(context, exchange, (body) => read(parseMesosQuery(body)));
 }
 
 function agentIn(form: URLSearchParams): mesos.AgentID | Rejection {

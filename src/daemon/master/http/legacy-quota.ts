@@ -6,14 +6,14 @@ import { isRejection, reject } from '../../../base/rejection.js';
 import type { Exchange } from '../../../http/exchange.js';
 import * as quota from '../../../wire/gen/quota.js';
 import { decodeJson, encodeJson } from '../../../wire/json.js';
-import { passesBarrier } from './leader-only.js';
+import { awaitReadBarrier } from './leader-only.js';
 import { postCall } from './legacy-call.js';
 import { quotaStatus } from './registry-reads.js';
-import type { MasterSite } from './site.js';
+import type { MasterHandlerContext } from './site.js';
 
-export async function handleQuota(site: MasterSite, exchange: Exchange): Promise<void> {
+export async function handleQuota(context: MasterHandlerContext, exchange: Exchange): Promise<void> {
   if (exchange.method === 'POST')
-    await postCall(site, exchange, (body) => {
+    await postCall(context, exchange, (body) => {
       const quota_request = decodeJson(quota.QuotaRequest, body, {
         syntax: 'Failed to parse set quota request JSON',
         conversion: 'Failed to validate set quota request JSON',
@@ -21,7 +21,7 @@ export async function handleQuota(site: MasterSite, exchange: Exchange): Promise
       return isRejection(quota_request) ? quota_request : { type: 'SET_QUOTA', set_quota: { quota_request } };
     });
   else if (exchange.method === 'DELETE')
-    await postCall(site, exchange, () => {
+    await postCall(context, exchange, () => {
       const role = roleOf(exchange.path);
       return role === ''
         ? reject(
@@ -30,8 +30,8 @@ export async function handleQuota(site: MasterSite, exchange: Exchange): Promise
           )
         : { type: 'REMOVE_QUOTA', remove_quota: { role } };
     });
-  else if (await passesBarrier(site, exchange))
-    exchange.sendJson(encodeJson(quota.QuotaStatus, quotaStatus(site.view())));
+  else if (await awaitReadBarrier(context, exchange))
+    exchange.sendJson(encodeJson(quota.QuotaStatus, quotaStatus(context.view())));
 }
 
 /** Returns the whole path after `/quota`, because role names may contain slashes. */

@@ -8,16 +8,16 @@ import * as mesos from '../../../wire/gen/mesos.js';
 import * as quota from '../../../wire/gen/quota.js';
 import { embedMessage, type JsonObject, stringifyLegacy } from '../../http/legacy-json.js';
 import type { MasterView } from '../core/model/view.js';
-import { passesBarrier } from './leader-only.js';
-import type { MasterSite } from './site.js';
+import { awaitReadBarrier } from './leader-only.js';
+import type { MasterHandlerContext } from './site.js';
 import { weightInfos } from './weight-infos.js';
 
-export async function handleRegistry(site: MasterSite, exchange: Exchange): Promise<void> {
-  if (await passesBarrier(site, exchange)) exchange.sendJson(stringifyLegacy(describeRegistry(site)));
+export async function handleRegistry(context: MasterHandlerContext, exchange: Exchange): Promise<void> {
+  if (await awaitReadBarrier(context, exchange)) exchange.sendJson(stringifyLegacy(describeRegistry(context)));
 }
 
-function describeRegistry(site: MasterSite): JsonObject {
-  const view = site.view();
+function describeRegistry(context: MasterHandlerContext): JsonObject {
+  const view = context.view();
   const { maintenanceSchedule: schedule } = view;
   const machines = Array.from(view.machines.values(), (info) => ({ info: embedMessage(mesos.MachineInfo, info) }));
   return {
@@ -25,9 +25,9 @@ function describeRegistry(site: MasterSite): JsonObject {
     slaves: { slaves: describeAdmitted(view) },
     machines: { machines },
     schedules: schedule === undefined ? [] : [embedMessage(maintenance.Schedule, schedule)],
-    weights: weightInfos(site).map((info) => ({ info: embedMessage(mesos.WeightInfo, info) })),
-    unreachable: { slaves: describeAway(view, view.unreachableAgents) },
-    gone: { slaves: describeAway(view, view.goneAgents) },
+    weights: weightInfos(context).map((info) => ({ info: embedMessage(mesos.WeightInfo, info) })),
+    unreachable: { slaves: describeDeparted(view, view.unreachableAgents) },
+    gone: { slaves: describeDeparted(view, view.goneAgents) },
     quota_configs: Array.from(view.quotas.values(), (config) => embedMessage(quota.QuotaConfig, config)),
   };
 }
@@ -41,7 +41,7 @@ function describeAdmitted(view: MasterView): readonly JsonObject[] {
   }));
 }
 
-function describeAway(view: MasterView, agents: ReadonlyMap<string, mesos.TimeInfo>): readonly JsonObject[] {
+function describeDeparted(view: MasterView, agents: ReadonlyMap<string, mesos.TimeInfo>): readonly JsonObject[] {
   return Array.from(agents, ([value, timestamp]) => ({
     id: { value },
     timestamp: embedMessage(mesos.TimeInfo, timestamp),

@@ -2,29 +2,29 @@
  * `GET /roles`: each role's weight, quota, frameworks and resources. Absent resources are omitted. See
  * docs/protocol.md#older-endpoints.
  */
-import { bytesAsText } from '../../../http/body-parts.js';
+import { toLatin1Bytes } from '../../../http/body-parts.js';
 import type { Resources } from '../../../offers/resources/resources.js';
 import type * as quota from '../../../wire/gen/quota.js';
 import { type JsonObject, stringifyLegacy } from '../../http/legacy-json.js';
 import type { MasterView } from '../core/model/view.js';
 import { type RoleReport, reportRoles } from '../core/read/role-reports.js';
-import type { Writing } from '../documents/document-desk.js';
-import type { Draft } from '../documents/draft.js';
-import { JsonEntries, skeletonOf } from '../documents/json-parts.js';
+import type { IncrementalRender } from '../documents/document-desk.js';
+import type { ResponseBuilder } from '../documents/draft.js';
+import { JsonEntries, jsonTemplateOf } from '../documents/json-parts.js';
 import { writeEach } from '../documents/write-each.js';
-import { roleFactsOf } from './role-facts.js';
+import { collectRoleReportInput } from './role-facts.js';
 
 /** Renders `/roles`. `listed` is the value of `--roles`. */
-export function* writeRoles(view: MasterView, listed: readonly string[] | undefined, draft: Draft): Writing {
-  const facts = roleFactsOf(view, listed, draft);
+export function* writeRoles(view: MasterView, listed: readonly string[] | undefined, builder: ResponseBuilder): IncrementalRender {
+  const input = collectRoleReportInput(view, listed, builder);
   const quotas = new Map(view.quotas);
   const consumed = new Map(view.roles().map((role) => [role.name, role.consumed]));
   yield;
-  const entries = yield* writeEach(yield* reportRoles(facts), (role) => {
+  const entries = yield* writeEach(yield* reportRoles(input), (role) => {
     const quota = describeQuota(role, quotas.get(role.name), consumed.get(role.name));
-    return bytesAsText(`,${stringifyLegacy({ ...describeAmounts(role), quota })}`);
+    return toLatin1Bytes(`,${stringifyLegacy({ ...describeAmounts(role), quota })}`);
   });
-  return draft.fill(skeletonOf({ roles: new JsonEntries(entries) }));
+  return builder.fill(jsonTemplateOf({ roles: new JsonEntries(entries) }));
 }
 
 function describeAmounts({ name, weight, frameworkIds, allocated, offered, reserved }: RoleReport): JsonObject {

@@ -9,31 +9,31 @@ import { embedMessage, integer, type JsonObject } from '../../http/legacy-json.j
 import { describeAttributes, describeReservations, describeResources } from '../../http/legacy-resources.js';
 import { describeExecutor, describeLabels, describeTask } from '../../http/legacy-task.js';
 import { versionInfo } from '../../http/version.js';
-import { PerPage } from '../core/model/per-page.js';
-import type { AgentView, FrameworkView, HoldingView, OfferView, TaskView } from '../core/model/view.js';
-import { JsonForm, JsonPages, JsonThingForm, JsonThings } from '../documents/json-parts.js';
-import type { MasterSite } from './site.js';
+import { PerPageCache } from '../core/model/per-page.js';
+import type { AgentView, FrameworkView, AgentAllocationView, OfferView, TaskView } from '../core/model/view.js';
+import { JsonEntrySerializer, JsonPages, JsonObjectSerializer, JsonObjectList } from '../documents/json-parts.js';
+import type { MasterHandlerContext } from './site.js';
 
-const ACTIVE_SLAVES = new PerPage((agents: readonly AgentView[]) => agents.filter(({ active }) => active).length);
-export const SLAVES = new JsonForm((agent: AgentView) => [describeSlave(agent)]);
-export const TASKS = new JsonForm(({ message, resources }: TaskView, role) => [describeTask(message, role, resources)]);
-const OFFERS = new JsonForm((offer: OfferView) => [describeOffer(offer)]);
-const EXECUTORS = new JsonForm(({ executors }: HoldingView) =>
+const ACTIVE_SLAVES = new PerPageCache((agents: readonly AgentView[]) => agents.filter(({ active }) => active).length);
+export const SLAVES = new JsonEntrySerializer((agent: AgentView) => [describeSlave(agent)]);
+export const TASKS = new JsonEntrySerializer(({ message, resources }: TaskView, role) => [describeTask(message, role, resources)]);
+const OFFERS = new JsonEntrySerializer((offer: OfferView) => [describeOffer(offer)]);
+const EXECUTORS = new JsonEntrySerializer(({ executors }: AgentAllocationView) =>
   Array.from(executors.values(), ({ info, frameworkId, agentId }) => ({
     ...describeExecutor(info, frameworkId),
     slave_id: agentId,
   })),
 );
-export const FRAMEWORKS = new JsonThingForm(describeFramework, (framework) => framework.sums());
-export const RECOVERED_SLAVES = new JsonThingForm(describeRecoveredSlave);
+export const FRAMEWORKS = new JsonObjectSerializer(describeFramework, (framework) => framework.sums());
+export const RECOVERED_SLAVES = new JsonObjectSerializer(describeRecoveredSlave);
 
-export function describeState(site: MasterSite): JsonObject {
-  const view = site.view();
-  const { masterInfo, config } = site;
+export function describeState(context: MasterHandlerContext): JsonObject {
+  const view = context.view();
+  const { masterInfo, config } = context;
   let active = 0;
   for (const count of ACTIVE_SLAVES.of(view.agents.pages)) active += count;
   return {
-    ...versionInfo(site.productVersion),
+    ...versionInfo(context.productVersion),
     start_time: view.startedAtUnixMs / 1000,
     ...(view.electedAtUnixMs === undefined ? {} : { elected_time: view.electedAtUnixMs / 1000 }),
     id: masterInfo.id,
@@ -56,9 +56,9 @@ export function describeState(site: MasterSite): JsonObject {
     ...(config.externalLogFile === undefined ? {} : { external_log_file: config.externalLogFile }),
     flags: config.flags,
     slaves: new JsonPages(view.agents.pages, SLAVES),
-    recovered_slaves: new JsonThings([...view.recoveredAgents.values()], RECOVERED_SLAVES),
-    frameworks: new JsonThings([...view.frameworks.values()], FRAMEWORKS),
-    completed_frameworks: new JsonThings([...view.completedFrameworks.values()], FRAMEWORKS),
+    recovered_slaves: new JsonObjectList([...view.recoveredAgents.values()], RECOVERED_SLAVES),
+    frameworks: new JsonObjectList([...view.frameworks.values()], FRAMEWORKS),
+    completed_frameworks: new JsonObjectList([...view.completedFrameworks.values()], FRAMEWORKS),
     orphan_tasks: [],
     unregistered_frameworks: [],
   };

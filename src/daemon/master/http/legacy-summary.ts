@@ -6,40 +6,40 @@ import { BodyPart } from '../../../http/body-parts.js';
 import { stringifyLegacy } from '../../http/legacy-json.js';
 import type { PageView } from '../core/model/paged.js';
 import type { FrameworkView, TaskView } from '../core/model/view.js';
-import type { Writing } from '../documents/document-desk.js';
-import type { Draft, FactForm } from '../documents/draft.js';
-import { JsonEntries, skeletonOf } from '../documents/json-parts.js';
+import type { IncrementalRender } from '../documents/document-desk.js';
+import type { ResponseBuilder, CachedComputation } from '../documents/draft.js';
+import { JsonEntries, jsonTemplateOf } from '../documents/json-parts.js';
 import { writeEach } from '../documents/write-each.js';
 import { describeFrameworkSummary, SLAVES } from './legacy-state.js';
-import type { MasterSite } from './site.js';
-import { COUNTED_STATES, entryOf, OTHERS, SummaryCounts, type TaskPlaces } from './summary-counts.js';
+import type { MasterHandlerContext } from './site.js';
+import { COUNTED_STATES, entryOf, OTHER_STATES_INDEX, SummaryCounts, type TaskColumns } from './summary-counts.js';
 
 const KEYS = COUNTED_STATES.map((state) => `,"${state}":`);
-const PLACE_OF_STATE: ReadonlyMap<string, number> = new Map(COUNTED_STATES.map((state, place) => [state, place]));
+const STATE_INDEX: ReadonlyMap<string, number> = new Map(COUNTED_STATES.map((state, index) => [state, index]));
 
-const TASK_PLACES: FactForm<PageView<TaskView>, TaskPlaces> = {
+const TASK_COLUMNS: CachedComputation<PageView<TaskView>, TaskColumns> = {
   write: ({ items }) => ({
     agentIds: items.map(({ agentId }) => agentId),
-    states: Uint8Array.from(items, ({ message }) => PLACE_OF_STATE.get(message.state) ?? OTHERS),
+    states: Uint8Array.from(items, ({ message }) => STATE_INDEX.get(message.state) ?? OTHER_STATES_INDEX),
   }),
 };
 
 const ENDS = BodyPart.of('}');
 
-const FRAMEWORK_HEADS: FactForm<FrameworkView, string> = {
+const FRAMEWORK_HEADS: CachedComputation<FrameworkView, string> = {
   prepare: (framework) => framework.sums(),
   write: (framework) => withoutEnds(`,${stringifyLegacy(describeFrameworkSummary(framework))}`),
 };
 
-export function* writeSummary(site: MasterSite, draft: Draft): Writing {
-  const view = site.view();
+export function* writeSummary(context: MasterHandlerContext, builder: ResponseBuilder): IncrementalRender {
+  const view = context.view();
   const agentIds = [...view.agents.keys()];
-  const agentParts = draft.entries(view.agents.pages, SLAVES);
+  const agentParts = builder.entries(view.agents.pages, SLAVES);
   const frameworks = Array.from(view.frameworks.values(), (framework) => ({
     entry: entryOf(framework.id),
-    head: draft.fact(framework, FRAMEWORK_HEADS) ?? '',
+    head: builder.computed(framework, FRAMEWORK_HEADS) ?? '',
     pages: [framework.tasks.pages, framework.unreachableTasks.pages, framework.completedTasks.pages].flatMap((pages) =>
-      Array.from(pages, (page) => draft.fact(page, TASK_PLACES) ?? []).flat(),
+      Array.from(pages, (page) => builder.computed(page, TASK_COLUMNS) ?? []).flat(),
     ),
   }));
   yield;
@@ -49,8 +49,8 @@ export function* writeSummary(site: MasterSite, draft: Draft): Writing {
     yield;
   }
   const frameworkParts: BodyPart[] = [];
-  for (const [place, { head, pages }] of frameworks.entries()) {
-    const { states, agents } = yield* counts.count(place, pages);
+  for (const [index, { head, pages }] of frameworks.entries()) {
+    const { states, agents } = yield* counts.count(index, pages);
     const slaveIds = new JsonEntries(yield* writeEach(agents, (agent) => counts.entries[agent] ?? ''));
     frameworkParts.push(BodyPart.of(`,${head}${countsText(states)},"slave_ids":`), ...slaveIds.pieces(), ENDS);
   }
@@ -61,10 +61,10 @@ export function* writeSummary(site: MasterSite, draft: Draft): Writing {
     const head = withoutEnds(agentTexts[agent] ?? '');
     return `,${head}${countsText(counts.statesOf(agent))},"framework_ids":[${others.slice(1)}]}`;
   });
-  return draft.fill(
-    skeletonOf({
-      hostname: site.masterInfo.hostname,
-      cluster: site.config.cluster,
+  return builder.fill(
+    jsonTemplateOf({
+      hostname: context.masterInfo.hostname,
+      cluster: context.config.cluster,
       slaves: new JsonEntries(slaves),
       frameworks: new JsonEntries(frameworkParts),
     }),
@@ -73,7 +73,7 @@ export function* writeSummary(site: MasterSite, draft: Draft): Writing {
 
 function countsText(states: Int32Array): string {
   let text = '';
-  for (const [place, key] of KEYS.entries()) text += key + states[place];
+  for (const [index, key] of KEYS.entries()) text += key + states[index];
   return text;
 }
 

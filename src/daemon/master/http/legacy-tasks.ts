@@ -4,21 +4,21 @@
  * docs/protocol.md#older-endpoints.
  */
 import { present } from '../../../base/assert.js';
-import { type BodyPart, bytesAsText } from '../../../http/body-parts.js';
+import { type BodyPart, toLatin1Bytes } from '../../../http/body-parts.js';
 import { stringifyLegacy } from '../../http/legacy-json.js';
 import { describeTask } from '../../http/legacy-task.js';
 import type { PageView } from '../core/model/paged.js';
 import type { FrameworkView, MasterView, TaskView } from '../core/model/view.js';
-import type { Writing } from '../documents/document-desk.js';
-import type { Draft, FactForm } from '../documents/draft.js';
-import { inOrder, type Step } from '../documents/in-order.js';
-import { JsonEntries, skeletonOf } from '../documents/json-parts.js';
-import { pointAtEach, writeEach } from '../documents/write-each.js';
+import type { IncrementalRender } from '../documents/document-desk.js';
+import type { ResponseBuilder, CachedComputation } from '../documents/draft.js';
+import { mergeSortedRuns, type MergePosition } from '../documents/in-order.js';
+import { JsonEntries, jsonTemplateOf } from '../documents/json-parts.js';
+import { referenceEach, writeEach } from '../documents/write-each.js';
 import { TASKS } from './legacy-state.js';
 
 const DEFAULT_LIMIT = 100;
 /** Up to this many tasks are selected and serialized individually. Larger ranges use the cached entries of `/state`. */
-const MOST_ONE_BY_ONE = 2_000;
+const MAX_INDIVIDUAL_TASKS = 2_000;
 const STEPS_WITHOUT_PAUSE = 1_000;
 
 /** The sort order of one page's tasks: ascending keys and the matching indexes in the page. */
@@ -27,16 +27,16 @@ interface PageOrder {
   /** Omitted if the page is already sorted, which is common. */
   readonly places?: readonly number[];
 }
-type OrderForm = FactForm<PageView<TaskView>, PageOrder>;
+type OrderForm = CachedComputation<PageView<TaskView>, PageOrder>;
 
 const NOTHING: PageOrder = { keys: new Float64Array() };
 
 const OLDEST_FIRST = orderForm(1);
 const NEWEST_FIRST = orderForm(-1);
 
-const ENTRIES: FactForm<TaskView, string> = {
+const ENTRIES: CachedComputation<TaskView, string> = {
   isPassing: true,
-  write: ({ message }, role) => bytesAsText(`,${stringifyLegacy(describeTask(message, role))}`),
+  write: ({ message }, role) => toLatin1Bytes(`,${stringifyLegacy(describeTask(message, role))}`),
 };
 
 interface TaskPage {
@@ -45,7 +45,7 @@ interface TaskPage {
   readonly role: string;
 }
 
-export function* writeTasks(view: MasterView, query: URLSearchParams, draft: Draft): Writing {
+export function* writeTasks(view: MasterView, query: URLSearchParams, builder: ResponseBuilder): IncrementalRender {
   const frameworkId = query.get('framework_id');
   const taskId = query.get('task_id');
   const form = query.get('order') === 'asc' ? OLDEST_FIRST : NEWEST_FIRST;
@@ -55,34 +55,34 @@ export function* writeTasks(view: MasterView, query: URLSearchParams, draft: Dra
   const pages = frameworks.flatMap((framework) =>
     taskId === null ? pagesOf(framework) : pageOfTask(framework, taskId),
   );
-  const orders = pages.map(({ page }) => (taskId === null ? draft.fact(page, form) : form.write(page, '')) ?? NOTHING);
+  const orders = pages.map(({ page }) => (taskId === null ? builder.computed(page, form) : form.write(page, '')) ?? NOTHING);
   // Tasks cannot be selected until every page is sorted.
-  if (draft.missing.length > 0) return [];
+  if (builder.missing.length > 0) return [];
   const all = pages.reduce((sum, { page }) => sum + page.items.length, 0);
   const { from, to } = rangeIn(all, query);
-  const steps = inOrder(orders.map(({ keys }) => keys));
-  const placeOf = ({ run, place }: Step) => orders[run]?.places?.[place] ?? place;
-  const write = (entries: readonly BodyPart[]) => draft.fill(skeletonOf({ tasks: new JsonEntries(entries) }));
+  const steps = mergeSortedRuns(orders.map(({ keys }) => keys));
+  const placeOf = ({ run, place }: MergePosition) => orders[run]?.places?.[place] ?? place;
+  const write = (entries: readonly BodyPart[]) => builder.fill(jsonTemplateOf({ tasks: new JsonEntries(entries) }));
 
   if (from >= to) return write([]);
-  if (to <= MOST_ONE_BY_ONE || taskId !== null) {
+  if (to <= MAX_INDIVIDUAL_TASKS || taskId !== null) {
     const texts = Array.from(between(steps, from, to), (step) => {
       const { page, role } = present(pages[step.run], 'a step is of a page');
-      return draft.fact(present(page.items[placeOf(step)], 'a place is of a task'), ENTRIES, role) ?? '';
+      return builder.computed(present(page.items[placeOf(step)], 'a place is of a task'), ENTRIES, role) ?? '';
     });
     yield;
     return write(yield* writeEach(texts, (text) => text));
   }
-  const texts = pages.map(({ page, role }) => draft.entries([page], TASKS, role)[0]?.texts ?? []);
+  const texts = pages.map(({ page, role }) => builder.entries([page], TASKS, role)[0]?.texts ?? []);
   yield;
   for (let passed = 0; passed < from; passed++) {
     steps.next();
     if (passed % STEPS_WITHOUT_PAUSE === 0) yield;
   }
-  return write(yield* pointAtEach(between(steps, 0, to - from), (step) => texts[step.run]?.[placeOf(step)] ?? ''));
+  return write(yield* referenceEach(between(steps, 0, to - from), (step) => texts[step.run]?.[placeOf(step)] ?? ''));
 }
 
-function* between(steps: Iterator<Step>, from: number, to: number): Generator<Step, void, void> {
+function* between(steps: Iterator<MergePosition>, from: number, to: number): Generator<MergePosition, void, void> {
   for (let passed = 0; passed < to; passed++) {
     const { done, value } = steps.next();
     if (done === true) return;

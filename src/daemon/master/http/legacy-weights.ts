@@ -7,26 +7,26 @@ import type { Exchange } from '../../../http/exchange.js';
 import * as mesos from '../../../wire/gen/mesos.js';
 import { encodeJson } from '../../../wire/json.js';
 import { withTrimmedRoles } from '../../../wire/validation/weights.js';
-import { passesBarrier } from './leader-only.js';
+import { awaitReadBarrier } from './leader-only.js';
 import { postCall, readList } from './legacy-call.js';
-import type { MasterSite } from './site.js';
+import type { MasterHandlerContext } from './site.js';
 import { weightInfos } from './weight-infos.js';
 
-export function handleWeights(site: MasterSite, exchange: Exchange): Promise<void> {
-  return exchange.method === 'PUT' ? putWeights(site, exchange) : sendWeights(site, exchange);
+export function handleWeights(context: MasterHandlerContext, exchange: Exchange): Promise<void> {
+  return exchange.method === 'PUT' ? putWeights(context, exchange) : sendWeights(context, exchange);
 }
 
-async function sendWeights(site: MasterSite, exchange: Exchange): Promise<void> {
-  if (!(await passesBarrier(site, exchange))) return;
+async function sendWeights(context: MasterHandlerContext, exchange: Exchange): Promise<void> {
+  if (!(await awaitReadBarrier(context, exchange))) return;
   exchange.sendJson(
-    `[${weightInfos(site)
+    `[${weightInfos(context)
       .map((info) => encodeJson(mesos.WeightInfo, info))
       .join(',')}]`,
   );
 }
 
-function putWeights(site: MasterSite, exchange: Exchange): Promise<void> {
-  return postCall(site, exchange, (body) => {
+function putWeights(context: MasterHandlerContext, exchange: Exchange): Promise<void> {
+  return postCall(context, exchange, (body) => {
     const given = readList(
       mesos.WeightInfo,
       body,

@@ -7,9 +7,9 @@ import { MesoError, type MesoErrorCode, messageOf } from '../../../base/error.js
 import { type Rejection, type RejectionCode, reject } from '../../../base/rejection.js';
 import type { Exchange } from '../../../http/exchange.js';
 import { hostAndPort } from '../../../net/address.js';
-import type { MemberPicture, MembersPicture } from '../../../raft/node/protocol.js';
+import type { RaftMemberView, RaftMembersView } from '../../../raft/node/protocol.js';
 import type * as api from '../../../wire/gen/mesoctl-api.js';
-import type { MasterSite } from './site.js';
+import type { MasterHandlerContext } from './site.js';
 
 type MembershipCall = api.Call & { readonly type: 'ADD_MEMBER' | 'REMOVE_MEMBER' | 'TRANSFER_LEADERSHIP' };
 
@@ -17,33 +17,33 @@ export function isMembershipCall(call: api.Call): call is MembershipCall {
   return call.type === 'ADD_MEMBER' || call.type === 'REMOVE_MEMBER' || call.type === 'TRANSFER_LEADERSHIP';
 }
 
-export async function listMembers(site: MasterSite): Promise<api.Response | Rejection> {
+export async function listMembers(context: MasterHandlerContext): Promise<api.Response | Rejection> {
   try {
-    return { type: 'MEMBERS', members: describeMembers(site, await site.registry.members()) };
+    return { type: 'MEMBERS', members: describeMembers(context, await context.registry.members()) };
   } catch (error) {
     return reject('unavailable', messageOf(error));
   }
 }
 
 /** Performs a membership change, waits for it to complete, and returns the resulting members. */
-export async function changeMembers(site: MasterSite, call: MembershipCall): Promise<api.Response | Rejection> {
+export async function changeMembers(context: MasterHandlerContext, call: MembershipCall): Promise<api.Response | Rejection> {
   try {
-    await change(site, call);
-    return { type: call.type, members: describeMembers(site, await site.registry.members()) };
+    await change(context, call);
+    return { type: call.type, members: describeMembers(context, await context.registry.members()) };
   } catch (error) {
     return reject(kindOf(error), messageOf(error));
   }
 }
 
-function change(site: MasterSite, call: MembershipCall): Promise<void> {
+function change(context: MasterHandlerContext, call: MembershipCall): Promise<void> {
   const { add_member: add, remove_member: remove, transfer_leadership: transfer } = call;
   switch (call.type) {
     case 'ADD_MEMBER':
-      return site.registry.addMember(add?.name ?? '', add?.raft_address ?? '');
+      return context.registry.addMember(add?.name ?? '', add?.raft_address ?? '');
     case 'REMOVE_MEMBER':
-      return site.registry.removeMember(remove?.name ?? '');
+      return context.registry.removeMember(remove?.name ?? '');
     case 'TRANSFER_LEADERSHIP':
-      return site.registry.transferLeadership(transfer?.name ?? '');
+      return context.registry.transferLeadership(transfer?.name ?? '');
     default:
       return unreachable(call.type);
   }
@@ -60,25 +60,25 @@ function kindOf(error: unknown): RejectionCode {
   return (error instanceof MesoError ? KIND_OF_ERROR[error.code] : undefined) ?? 'unavailable';
 }
 
-function describeMembers(site: MasterSite, picture: MembersPicture): api.Response_Members {
+function describeMembers(context: MasterHandlerContext, view: RaftMembersView): api.Response_Members {
   return {
-    cluster_id: picture.clusterId,
-    term: picture.term,
-    commit_index: picture.commit,
-    last_index: picture.lastIndex,
-    members: picture.members.map(describeMember),
-    leader: site.leaderInfo(),
-    snapshot_saved_at: site.snapshotSavedAt(),
+    cluster_id: view.clusterId,
+    term: view.term,
+    commit_index: view.commit,
+    last_index: view.lastIndex,
+    members: view.members.map(describeMember),
+    leader: context.leaderInfo(),
+    snapshot_saved_at: context.snapshotSavedAt(),
   };
 }
 
-const ROLE_OF: Readonly<Record<MemberPicture['role'], api.Response_Member_MemberRole>> = {
+const ROLE_OF: Readonly<Record<RaftMemberView['role'], api.Response_Member_MemberRole>> = {
   voter: 'VOTER',
   learner: 'LEARNER',
   leaving: 'LEAVING',
 };
 
-function describeMember(member: MemberPicture): api.Response_Member {
+function describeMember(member: RaftMemberView): api.Response_Member {
   return {
     id: member.id,
     name: member.name,
@@ -98,15 +98,15 @@ function describeMember(member: MemberPicture): api.Response_Member {
 /**
  * `GET /leader`: the leader's address as JSON, or 503 if there is none. It never redirects, because scripts read it.
  */
-export function handleLeader(site: MasterSite, exchange: Exchange): void {
-  const info = site.leaderInfo();
+export function handleLeader(context: MasterHandlerContext, exchange: Exchange): void {
+  const info = context.leaderInfo();
   if (info === undefined) {
     exchange.reject(reject('unavailable', 'No leader elected'));
     return;
   }
   const hostname = info.address?.hostname ?? info.hostname ?? '';
   const port = info.address?.port ?? info.port;
-  const state = site.leader();
+  const state = context.leader();
   exchange.sendJson(
     JSON.stringify({
       leader: { id: info.id, hostname, port, url: `http://${hostAndPort(hostname, port)}`, version: info.version },

@@ -6,24 +6,24 @@ import { X509Certificate } from 'node:crypto';
 import type { Clock } from '../../../base/clock.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import { splitAddress } from '../../../net/address.js';
-import type { MemberPicture } from '../../../raft/node/protocol.js';
+import type { RaftMemberView } from '../../../raft/node/protocol.js';
 import type * as api from '../../../wire/gen/mesoctl-api.js';
 import type * as security from '../../../wire/gen/mesoctl-security.js';
 import { fingerprintOfPem } from '../authority/authority-chain.js';
-import { authorityRecords, nodeRecords } from '../authority/node-records.js';
-import type { RecordBook } from '../registry/record-book.js';
+import { caRecords, nodeRecords } from '../authority/node-records.js';
+import type { RecordStore } from '../registry/record-book.js';
 import { rejectionOfFailure } from '../registry/registry-result.js';
-import type { NodeDesk } from './site.js';
+import type { NodeServices } from './site.js';
 
-type Desk = Pick<NodeDesk, 'keeper' | 'keys' | 'openClients'>;
+type NodeCallDeps = Pick<NodeServices, 'keeper' | 'keys' | 'openClients'>;
 
 /** The part of the handler context that node calls use. */
-export interface NodeSite {
+export interface NodeCallContext {
   readonly clock: Clock;
-  readonly nodes?: Desk | undefined;
+  readonly nodes?: NodeCallDeps | undefined;
   readonly registry: {
-    readonly records: RecordBook;
-    members(): Promise<{ readonly members: readonly MemberPicture[] }>;
+    readonly records: RecordStore;
+    members(): Promise<{ readonly members: readonly RaftMemberView[] }>;
   };
   view(): { readonly agents: ReadonlyMap<string, { readonly connected: boolean }> };
 }
@@ -34,23 +34,23 @@ export function isNodeCall(call: api.Call): call is NodeCall {
   return call.type === 'LIST_NODES' || call.type === 'REVOKE_NODE' || call.type === 'ROTATE_AUTHORITY';
 }
 
-export async function answerNodeCall(site: NodeSite, call: NodeCall): Promise<api.Response | Rejection> {
-  const { nodes: desk } = site;
-  if (desk === undefined) return reject('conflict', 'This cluster is open: its nodes have no certificates');
+export async function handleNodeCall(context: NodeCallContext, call: NodeCall): Promise<api.Response | Rejection> {
+  const { nodes: deps } = context;
+  if (deps === undefined) return reject('conflict', 'This cluster is open: its nodes have no certificates');
   try {
-    const refusal = await carryOut(site, desk, call);
-    return refusal ?? { type: call.type, nodes: await listNodes(site, desk) };
+    const rejection = await execute(context, deps, call);
+    return rejection ?? { type: call.type, nodes: await listNodes(context, deps) };
   } catch (error) {
     return rejectionOfFailure(error);
   }
 }
 
-async function carryOut(site: NodeSite, desk: Desk, call: NodeCall): Promise<Rejection | undefined> {
-  const { keeper } = desk;
+async function execute(context: NodeCallContext, deps: NodeCallDeps, call: NodeCall): Promise<Rejection | undefined> {
+  const { keeper } = deps;
   if (call.type === 'LIST_NODES') return undefined;
   if (call.type === 'ROTATE_AUTHORITY')
-    return call.rotate_authority?.finish === true ? finishRotation(site, desk) : keeper.rotate(call.rotate_authority);
-  const id = findNode(site, call.revoke_node?.node ?? '');
+    return call.rotate_authority?.finish === true ? finishRotation(context, deps) : keeper.rotate(call.rotate_authority);
+  const id = findNode(context, call.revoke_node?.node ?? '');
   return isRejection(id) ? id : keeper.revoke(id);
 }
 
@@ -58,14 +58,14 @@ async function carryOut(site: NodeSite, desk: Desk, call: NodeCall): Promise<Rej
  * Finishes a CA rotation unless a connected node lacks a certificate from the new CA. Such a node would need a join
  * token to reconnect.
  */
-async function finishRotation(site: NodeSite, desk: Desk): Promise<Rejection | undefined> {
-  const { authorities = [], nodes = [] } = await listNodes(site, desk);
+async function finishRotation(context: NodeCallContext, deps: NodeCallDeps): Promise<Rejection | undefined> {
+  const { authorities = [], nodes = [] } = await listNodes(context, deps);
   const newest = authorities.find(({ signs }) => signs)?.fingerprint;
   const late = nodes.filter(
     ({ authority, connected, revoked_at: at }) => connected === true && at === undefined && authority !== newest,
   );
   const [first] = late;
-  if (first === undefined || authorities.length === 1) return desk.keeper.finish();
+  if (first === undefined || authorities.length === 1) return deps.keeper.finish();
   const name = first.hostname ?? first.address ?? first.id;
   const others = late.length === 1 ? '' : ` and ${late.length - 1} more`;
   return reject(
@@ -74,16 +74,16 @@ async function finishRotation(site: NodeSite, desk: Desk): Promise<Rejection | u
   );
 }
 
-async function listNodes(site: NodeSite, desk: Desk): Promise<security.Nodes> {
-  const { members } = await site.registry.members();
+async function listNodes(context: NodeCallContext, deps: NodeCallDeps): Promise<security.Nodes> {
+  const { members } = await context.registry.members();
   const masters = members.flatMap(({ apiAddress, isConnected, isSelf }) =>
     apiAddress !== undefined && (isConnected || isSelf) ? [splitAddress(apiAddress)?.host ?? ''] : [],
   );
-  return { ...describeNodes(site, desk, new Set(masters)), ...describeOpenClients(site, desk, members) };
+  return { ...describeNodes(context, deps, new Set(masters)), ...describeOpenClients(context, deps, members) };
 }
 
 /** Resolves a node UUID, agent id, hostname or address to a node id. */
-function findNode({ registry: { records } }: NodeSite, reference: string): string | Rejection {
+function findNode({ registry: { records } }: NodeCallContext, reference: string): string | Rejection {
   const owner = records.get('agent-owner', reference);
   if (owner !== undefined) return Buffer.from(owner).toString('utf8');
   const known = nodeRecords(records);
@@ -101,9 +101,9 @@ function findNode({ registry: { records } }: NodeSite, reference: string): strin
 
 /** Lists insecure clients. Masters come first, because there are few and requiring security would disconnect them. */
 function describeOpenClients(
-  { clock }: NodeSite,
-  { openClients }: Desk,
-  members: readonly MemberPicture[],
+  { clock }: NodeCallContext,
+  { openClients }: NodeCallDeps,
+  members: readonly RaftMemberView[],
 ): Pick<security.Nodes, 'open_clients' | 'open_clients_total'> {
   if (openClients === undefined) return {};
   const masters = members
@@ -114,11 +114,11 @@ function describeOpenClients(
 }
 
 /** Describes all nodes and CAs. `masters` holds the hosts of the connected masters. */
-function describeNodes(site: NodeSite, { keys }: Desk, masters: ReadonlySet<string>): security.Nodes {
-  const { records } = site.registry;
+function describeNodes(context: NodeCallContext, { keys }: NodeCallDeps, masters: ReadonlySet<string>): security.Nodes {
+  const { records } = context.registry;
   const agentIds = new Map<string, string>();
   for (const [agentId, owner] of records.all('agent-owner')) agentIds.set(Buffer.from(owner).toString('utf8'), agentId);
-  const { agents } = site.view();
+  const { agents } = context.view();
   const signing = keys.authorityOfAgents.certificate;
   const newest = fingerprintOfPem(signing);
   const nodes = [...nodeRecords(records)].map(([id, { key: _, ...record }]): security.Node => {
@@ -139,7 +139,7 @@ function describeNodes(site: NodeSite, { keys }: Desk, masters: ReadonlySet<stri
         certificate,
         valid_until: Date.parse(new X509Certificate(certificate).validTo) / 1000,
         signs: certificate === signing,
-        vouched: authorityRecords(records).get(fingerprint)?.voucher !== undefined,
+        vouched: caRecords(records).get(fingerprint)?.voucher !== undefined,
       };
     }),
   };

@@ -7,14 +7,14 @@ import type { Exchange } from '../../../http/exchange.js';
 import { compileConstraints } from '../../../offers/allocator/offer-constraints.js';
 import type { JsonObject } from '../../http/legacy-json.js';
 import type { FrameworkView, MasterView } from '../core/model/view.js';
-import { leadsOrAnswers } from './leader-only.js';
-import type { MasterSite } from './site.js';
+import { requireLeader } from './leader-only.js';
+import type { MasterHandlerContext } from './site.js';
 
 /** Yields to the event loop between frameworks, because each may test ten thousand agents. */
-export async function handleOfferConstraints(site: MasterSite, exchange: Exchange): Promise<void> {
+export async function handleOfferConstraints(context: MasterHandlerContext, exchange: Exchange): Promise<void> {
   const frameworks: Record<string, JsonObject> = {};
-  for (const id of [...site.view().frameworks.keys()]) {
-    const view = site.view();
+  for (const id of [...context.view().frameworks.keys()]) {
+    const view = context.view();
     const framework = view.frameworks.get(id);
     if (framework === undefined) continue;
     frameworks[id] = {
@@ -23,7 +23,7 @@ export async function handleOfferConstraints(site: MasterSite, exchange: Exchang
     };
     if (framework.offerConstraints !== undefined) await setImmediate();
   }
-  if (leadsOrAnswers(site, exchange)) exchange.sendJson(JSON.stringify({ frameworks }));
+  if (requireLeader(context, exchange)) exchange.sendJson(JSON.stringify({ frameworks }));
 }
 
 function describeExcluded({ agents }: MasterView, { offerConstraints, roles }: FrameworkView): JsonObject {

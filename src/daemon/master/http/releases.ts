@@ -7,7 +7,7 @@ import { type Rejection, reject } from '../../../base/rejection.js';
 import type * as api from '../../../wire/gen/mesoctl-api.js';
 import { countAgentReleases } from '../core/read/agent-releases.js';
 import type { RecordKind } from '../registry/record-book.js';
-import type { MasterSite } from './site.js';
+import type { MasterHandlerContext } from './site.js';
 
 const CONTENT_OF_RECORD: Readonly<Record<RecordKind, api.Response_Releases_Content>> = {
   user: 'ACCOUNTS',
@@ -19,10 +19,10 @@ const CONTENT_OF_RECORD: Readonly<Record<RecordKind, api.Response_Releases_Conte
   driver: 'DRIVERS',
 };
 
-export async function describeReleases(site: MasterSite): Promise<api.Response | Rejection> {
-  const { registry } = site;
+export async function describeReleases(context: MasterHandlerContext): Promise<api.Response | Rejection> {
+  const { registry } = context;
   // Read the view before the first await, while this master is known to lead.
-  const counts = countAgentReleases(site.view());
+  const counts = countAgentReleases(context.view());
   try {
     const { format, hasStore } = await registry.readFormat();
     const kinds = (Object.keys(CONTENT_OF_RECORD) as RecordKind[]).filter(

@@ -2,24 +2,24 @@
 import type { Resources } from '../../../offers/resources/resources.js';
 import type { PageView } from '../core/model/paged.js';
 import type { AgentView, FrameworkView, MasterView } from '../core/model/view.js';
-import { type FrameworkRoles, type RoleFacts, reservedOf, rolesOfFramework } from '../core/read/role-reports.js';
-import type { Draft, FactForm } from '../documents/draft.js';
+import { type FrameworkRoles, type RoleReportInput, reservationsByRole, rolesOfFramework } from '../core/read/role-reports.js';
+import type { ResponseBuilder, CachedComputation } from '../documents/draft.js';
 
-const FRAMEWORKS: FactForm<FrameworkView, FrameworkRoles> = {
+const FRAMEWORKS: CachedComputation<FrameworkView, FrameworkRoles> = {
   prepare: (framework) => framework.sums(),
   write: rolesOfFramework,
 };
-const RESERVED: FactForm<PageView<AgentView>, ReadonlyMap<string, Resources>> = {
-  write: ({ items }) => reservedOf(items),
+const RESERVED: CachedComputation<PageView<AgentView>, ReadonlyMap<string, Resources>> = {
+  write: ({ items }) => reservationsByRole(items),
 };
 
 /** Captures the input for `reportRoles`. `listed` is the value of `--roles`. */
-export function roleFactsOf(view: MasterView, listed: readonly string[] | undefined, draft: Draft): RoleFacts {
+export function collectRoleReportInput(view: MasterView, listed: readonly string[] | undefined, builder: ResponseBuilder): RoleReportInput {
   return {
     weights: new Map(view.weights),
     quotas: [...view.quotas.keys()],
     listed,
-    frameworks: Array.from(view.frameworks.values(), (framework) => draft.fact(framework, FRAMEWORKS) ?? []).flat(),
-    reserved: Array.from(view.agents.pages, (page) => draft.fact(page, RESERVED) ?? []).flat(),
+    frameworks: Array.from(view.frameworks.values(), (framework) => builder.computed(framework, FRAMEWORKS) ?? []).flat(),
+    reserved: Array.from(view.agents.pages, (page) => builder.computed(page, RESERVED) ?? []).flat(),
   };
 }

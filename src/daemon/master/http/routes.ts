@@ -1,7 +1,7 @@
 /**
  * The routes of the master's HTTP server. Followers redirect leader-only routes. See docs/protocol.md#older-endpoints.
  */
-import { type Access, atDoor, byObject, FILTERED, OPEN, seesAll } from '../../../http/access.js';
+import { type RouteAccess, requiresAction, authorizedPerObject, FILTERED_ACCESS, PUBLIC_ACCESS, requiresOnAllObjects } from '../../../http/access.js';
 import type { Route, Router } from '../../../http/router.js';
 import type { Action } from '../../../security/rules/actions.js';
 import { addDaemonRoutes } from '../../http/about-daemon.js';
@@ -10,7 +10,7 @@ import { callRoute } from '../../http/handle-call.js';
 import { addVerbosityRoute } from '../../http/verbosity.js';
 import { createExtensionApi } from './extension-api.js';
 import { addJoiningRoutes } from './joining.js';
-import { afterVacancy, handleReady, handleRedirect, leaderOnly } from './leader-only.js';
+import { withLeaderWait, handleReady, handleRedirect, leaderOnly } from './leader-only.js';
 import {
   handleFrameworks,
   handleRoles,
@@ -39,22 +39,22 @@ import { handleLeader } from './members.js';
 import { handleOfferConstraints } from './offer-constraints.js';
 import { createOperatorApi } from './operator-api.js';
 import { createSchedulerApi } from './scheduler-api.js';
-import { siteFor } from './sights.js';
-import type { MasterHandler, MasterSite } from './site.js';
+import { contextFor } from './sights.js';
+import type { MasterHandler, MasterHandlerContext } from './site.js';
 import { createSnapshotDownload } from './snapshot-download.js';
 import { addTicketReviewRoute } from './ticket-review.js';
 
 /** Read-only endpoints by path. */
-const READ_ROUTES: Readonly<Record<string, readonly [access: Access, handler: MasterHandler]>> = {
-  '/redirect': [OPEN, handleRedirect],
-  '/leader': [OPEN, handleLeader],
-  '/ready': [OPEN, handleReady],
-  '/state': [FILTERED, leaderOnly(handleState)],
-  '/state-summary': [FILTERED, leaderOnly(handleStateSummary)],
-  '/slaves': [FILTERED, leaderOnly(handleSlaves)],
-  '/frameworks': [FILTERED, leaderOnly(handleFrameworks)],
-  '/tasks': [FILTERED, leaderOnly(handleTasks)],
-  '/roles': [FILTERED, leaderOnly(handleRoles)],
+const READ_ROUTES: Readonly<Record<string, readonly [access: RouteAccess, handler: MasterHandler]>> = {
+  '/redirect': [PUBLIC_ACCESS, handleRedirect],
+  '/leader': [PUBLIC_ACCESS, handleLeader],
+  '/ready': [PUBLIC_ACCESS, handleReady],
+  '/state': [FILTERED_ACCESS, leaderOnly(handleState)],
+  '/state-summary': [FILTERED_ACCESS, leaderOnly(handleStateSummary)],
+  '/slaves': [FILTERED_ACCESS, leaderOnly(handleSlaves)],
+  '/frameworks': [FILTERED_ACCESS, leaderOnly(handleFrameworks)],
+  '/tasks': [FILTERED_ACCESS, leaderOnly(handleTasks)],
+  '/roles': [FILTERED_ACCESS, leaderOnly(handleRoles)],
   '/allocator/offer_constraints_debug': [whole('view_frameworks'), leaderOnly(handleOfferConstraints)],
   '/registrar(1)/registry': [
     whole('view_frameworks', 'view_roles', 'get_quotas', 'get_maintenance_schedules'),
@@ -62,12 +62,12 @@ const READ_ROUTES: Readonly<Record<string, readonly [access: Access, handler: Ma
   ],
 };
 
-function whole(...actions: readonly Action[]): Access {
-  return { realm: 'readonly', need: seesAll(...actions) };
+function whole(...actions: readonly Action[]): RouteAccess {
+  return { realm: 'readonly', need: requiresOnAllObjects(...actions) };
 }
 
 /** Legacy operator endpoints by path. */
-const OPERATOR_ROUTES: Readonly<Record<string, readonly [methods: Route['methods'], Access, handler: MasterHandler]>> =
+const OPERATOR_ROUTES: Readonly<Record<string, readonly [methods: Route['methods'], RouteAccess, handler: MasterHandler]>> =
   {
     '/weights': [['GET', 'PUT'], changes('view_roles', 'update_weights'), handleWeights],
     '/quota': [['GET', 'POST', 'DELETE'], changes('get_quotas', 'update_quotas'), handleQuota],
@@ -76,7 +76,7 @@ const OPERATOR_ROUTES: Readonly<Record<string, readonly [methods: Route['methods
       changes('get_maintenance_schedules', 'update_maintenance_schedules'),
       handleMaintenanceSchedule,
     ],
-    '/maintenance/status': [['GET'], FILTERED, handleMaintenanceStatus],
+    '/maintenance/status': [['GET'], FILTERED_ACCESS, handleMaintenanceStatus],
     '/machine/down': [['POST'], changes('start_maintenances'), handleMachineDown],
     '/machine/up': [['POST'], changes('stop_maintenances'), handleMachineUp],
     '/reserve': [['POST'], changes('reserve_resources'), handleReserve],
@@ -86,40 +86,40 @@ const OPERATOR_ROUTES: Readonly<Record<string, readonly [methods: Route['methods
     '/teardown': [['POST'], changes('teardown_frameworks'), handleTeardown],
   };
 
-function changes(...actions: readonly Action[]): Access {
-  return { realm: 'readwrite', need: byObject(...actions) };
+function changes(...actions: readonly Action[]): RouteAccess {
+  return { realm: 'readwrite', need: authorizedPerObject(...actions) };
 }
 
 /** Where `mesoctl master snapshot save` gets its file. */
 const SNAPSHOT_PATH = '/api/mesoctl/v1/snapshot';
 
-export function addMasterRoutes(router: Router, site: MasterSite): void {
+export function addMasterRoutes(router: Router, context: MasterHandlerContext): void {
   const download = leaderOnly(createSnapshotDownload());
   // This GET has side effects: it copies the registry on the leader's disk and blocks other downloads.
   router.add(SNAPSHOT_PATH, {
     methods: ['GET'],
     getActs: true,
-    access: { realm: 'extension', need: atDoor('administer') },
-    handle: (exchange) => download(site, exchange),
+    access: { realm: 'extension', need: requiresAction('administer') },
+    handle: (exchange) => download(context, exchange),
   });
-  addJoiningRoutes(router, site);
-  addTicketReviewRoute(router, site);
-  addDaemonRoutes(router, site, (caller) => siteFor(site, caller));
+  addJoiningRoutes(router, context);
+  addTicketReviewRoute(router, context);
+  addDaemonRoutes(router, context, (caller) => contextFor(context, caller));
   // A master has no files but its log.
-  addFileRoutes(router, { files: site.files }, { realm: 'readonly', need: atDoor('access_mesos_logs') });
-  addVerbosityRoute(router, site.verbosity);
-  router.add('/api/v1/scheduler', afterVacancy(site, callRoute(createSchedulerApi(site))));
-  router.add('/api/v1', callRoute(createOperatorApi(site)));
-  router.add('/api/mesoctl/v1', callRoute(createExtensionApi(site)));
+  addFileRoutes(router, { files: context.files }, { realm: 'readonly', need: requiresAction('access_mesos_logs') });
+  addVerbosityRoute(router, context.verbosity);
+  router.add('/api/v1/scheduler', withLeaderWait(context, callRoute(createSchedulerApi(context))));
+  router.add('/api/v1', callRoute(createOperatorApi(context)));
+  router.add('/api/mesoctl/v1', callRoute(createExtensionApi(context)));
   for (const [path, [methods, access, handler]] of Object.entries(OPERATOR_ROUTES)) {
     const handle = leaderOnly(handler);
-    router.add(path, { methods, access, handle: (exchange) => handle(siteFor(site, exchange.caller), exchange) });
+    router.add(path, { methods, access, handle: (exchange) => handle(contextFor(context, exchange.caller), exchange) });
   }
   for (const [path, [access, handler]] of Object.entries(READ_ROUTES))
     router.add(path, {
       methods: ['GET', 'POST'],
       methodCheck: 'none',
       access,
-      handle: (exchange) => handler(siteFor(site, exchange.caller), exchange),
+      handle: (exchange) => handler(contextFor(context, exchange.caller), exchange),
     });
 }

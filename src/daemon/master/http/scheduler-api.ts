@@ -5,15 +5,15 @@
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import { randomUuid } from '../../../base/system/random.js';
 import type { Exchange } from '../../../http/exchange.js';
-import type { LaneRule } from '../../../http/lanes/plain-head.js';
+import type { FastPathRule } from '../../../http/lanes/plain-head.js';
 import * as scheduler from '../../../wire/gen/scheduler.js';
 import { type MessageFormat, negotiateFormat } from '../../../wire/media-type.js';
 import { validateSchedulerCall } from '../../../wire/validation/scheduler-call.js';
-import type { Answer, CallApi, ReceivedCall } from '../../http/handle-call.js';
-import { SCHEDULER_CALL_NEEDS } from './call-needs.js';
-import { leadsOrAnswers } from './leader-only.js';
-import type { MasterSite } from './site.js';
-import { refusalByLease } from './store-calls.js';
+import type { CallApiResult, CallApi, ReceivedCall } from '../../http/handle-call.js';
+import { SCHEDULER_CALL_PERMISSIONS } from './call-needs.js';
+import { requireLeader } from './leader-only.js';
+import type { MasterHandlerContext } from './site.js';
+import { checkSchedulerLease } from './store-calls.js';
 
 /** Calls that are fenced by the scheduler's lease, because two scheduler instances must not both make them. */
 const GUARDED: ReadonlySet<scheduler.Call_Type | undefined> = new Set(['SUBSCRIBE', 'ACCEPT']);
@@ -22,34 +22,34 @@ const GUARDED: ReadonlySet<scheduler.Call_Type | undefined> = new Set(['SUBSCRIB
  * Routes calls with a stream id through the HTTP fast path. Only SUBSCRIBE opens a stream, and it is rejected with this
  * header.
  */
-export const SCHEDULER_LANE: LaneRule = {
+export const SCHEDULER_FAST_PATH: FastPathRule = {
   paths: ['/api/v1/scheduler', '/master/api/v1/scheduler'],
   header: 'mesos-stream-id',
 };
 
-export function createSchedulerApi(site: MasterSite): CallApi<scheduler.Call> {
+export function createSchedulerApi(context: MasterHandlerContext): CallApi<scheduler.Call> {
   return {
     realm: 'scheduler',
-    needs: SCHEDULER_CALL_NEEDS,
+    needs: SCHEDULER_CALL_PERMISSIONS,
     call: scheduler.Call,
-    admits: (exchange) => leadsOrAnswers(site, exchange),
+    admits: (exchange) => requireLeader(context, exchange),
     check(call) {
       const invalid = validateSchedulerCall(call);
       if (invalid === undefined) return call;
-      site.onInvalidSchedulerCall();
-      return remembered(site, call, invalid);
+      context.onInvalidSchedulerCall();
+      return logRejection(context, call, invalid);
     },
-    answerFormat(exchange, call) {
+    responseFormat(exchange, call) {
       const format = answerFormat(exchange, call);
-      return isRejection(format) ? remembered(site, call, format) : format;
+      return isRejection(format) ? logRejection(context, call, format) : format;
     },
-    answer: (received) => answer(site, received),
+    answer: (received) => answer(context, received),
   };
 }
 
 /** Records a rejected call in the framework's call log, unless leadership was lost while the body was read. */
-function remembered(site: MasterSite, call: scheduler.Call, rejection: Rejection): Rejection {
-  if (site.leader().kind === 'leading') site.post({ kind: 'scheduler-call-refused', call, rejection });
+function logRejection(context: MasterHandlerContext, call: scheduler.Call, rejection: Rejection): Rejection {
+  if (context.leader().kind === 'leading') context.post({ kind: 'scheduler-call-refused', call, rejection });
   return rejection;
 }
 
@@ -65,23 +65,23 @@ function answerFormat(exchange: Exchange, { type }: scheduler.Call): MessageForm
  * Rejects the call if the scheduler has lost its lease, and otherwise posts it. Stays synchronous where possible, to
  * preserve call order.
  */
-function answer(site: MasterSite, received: ReceivedCall<scheduler.Call>): Answer<never> | Promise<Answer<never>> {
+function answer(context: MasterHandlerContext, received: ReceivedCall<scheduler.Call>): CallApiResult<never> | Promise<CallApiResult<never>> {
   const { call, exchange } = received;
-  const refusal = GUARDED.has(call.type) ? refusalByLease(site, exchange) : undefined;
-  if (!(refusal instanceof Promise)) return refusal ?? pass(site, received);
-  return refusal.then((late) => late ?? (leadsOrAnswers(site, exchange) ? pass(site, received) : undefined));
+  const leaseError = GUARDED.has(call.type) ? checkSchedulerLease(context, exchange) : undefined;
+  if (!(leaseError instanceof Promise)) return leaseError ?? postToCore(context, received);
+  return leaseError.then((late) => late ?? (requireLeader(context, exchange) ? postToCore(context, received) : undefined));
 }
 
 /** Posts the call to the core, which sends the response. */
-function pass(site: MasterSite, { exchange, call, format }: ReceivedCall<scheduler.Call>): undefined {
+function postToCore(context: MasterHandlerContext, { exchange, call, format }: ReceivedCall<scheduler.Call>): undefined {
   const { caller } = exchange;
   if (call.type === 'SUBSCRIBE') {
     const streamId = randomUuid();
-    const connectionId = site.nextConnectionId();
-    const requestId = site.pending.add({ exchange, format, purpose: { kind: 'scheduler-stream', streamId } });
-    site.post({ kind: 'scheduler-subscribe', requestId, connectionId, streamId, caller, call });
+    const connectionId = context.nextConnectionId();
+    const requestId = context.pending.add({ exchange, format, purpose: { kind: 'scheduler-stream', streamId } });
+    context.post({ kind: 'scheduler-subscribe', requestId, connectionId, streamId, caller, call });
   } else {
-    const requestId = site.pending.add({ exchange, format, purpose: { kind: 'call' } });
-    site.post({ kind: 'scheduler-call', requestId, streamId: exchange.header('mesos-stream-id'), caller, call });
+    const requestId = context.pending.add({ exchange, format, purpose: { kind: 'call' } });
+    context.post({ kind: 'scheduler-call', requestId, streamId: exchange.header('mesos-stream-id'), caller, call });
   }
 }

@@ -6,28 +6,28 @@
  */
 import type { Clock } from '../../../base/clock.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
-import { type Access, OPEN, WHOLE_CLUSTER } from '../../../http/access.js';
+import { type RouteAccess, PUBLIC_ACCESS, UNFILTERED_UI_ACCESS } from '../../../http/access.js';
 import type { Exchange } from '../../../http/exchange.js';
-import { type Guesses, WAIT_SECONDS } from '../../../http/guesses.js';
+import { type LoginRateLimiter, LOGIN_RETRY_AFTER_SECONDS } from '../../../http/guesses.js';
 import type { Router } from '../../../http/router.js';
 import type { Caller } from '../../../security/caller.js';
 import { parseJsonText } from '../../../wire/json.js';
 import { decodeJsonText } from '../../../wire/message-body.js';
-import type { Passes } from '../../http/callers/passes.js';
+import type { OneTimeTokens } from '../../http/callers/passes.js';
 import { UNAUTHORIZED } from '../../http/callers/request-authenticator.js';
 import type { Session } from '../accounts/accounts.js';
-import { type Browsers, cookieOf, secretOf } from '../callers/browsers.js';
+import { type BrowserSessions, sessionCookie, sessionSecretOf } from '../callers/browsers.js';
 
 const PATH = '/api/mesoctl/v1';
 const MAX_BODY_BYTES = 16 * 1024;
 
-/** The part of `Doorman` that the sign-in routes use. */
+/** The part of `MasterAuthenticator` that the sign-in routes use. */
 export interface SignIn {
   readonly clock: Clock;
   /** Whether authentication is disabled. */
   readonly isOpen: boolean;
-  readonly browsers: Browsers;
-  readonly guesses: Guesses;
+  readonly browsers: BrowserSessions;
+  readonly guesses: LoginRateLimiter;
   checkPassword(user: string, password: string): Promise<Caller | Rejection>;
   /** Verifies an access token or a ticket. */
   readToken(text: string, nowMs: number): Promise<Caller | Rejection>;
@@ -35,45 +35,45 @@ export interface SignIn {
 }
 
 /** The credentials in a login request. */
-type Shown =
+type LoginCredentials =
   | { readonly user: string; readonly password: string }
   | { readonly token: string }
   /** A one-time code from `mesoctl ui`. */
   | { readonly code: string };
 
 /** Adds the sign-in routes. `pages` is the access that the web UI requires. */
-export function addSignInRoutes(router: Router, signIn: SignIn, pages: Access = WHOLE_CLUSTER): void {
+export function addSignInRoutes(router: Router, signIn: SignIn, pages: RouteAccess = UNFILTERED_UI_ACCESS): void {
   const { browsers, clock } = signIn;
-  const post = (name: string, access: Access, handle: (exchange: Exchange) => void | Promise<void>) =>
+  const post = (name: string, access: RouteAccess, handle: (exchange: Exchange) => void | Promise<void>) =>
     router.add(`${PATH}/${name}`, {
       methods: ['POST'],
       access,
-      handle: (exchange) => (signIn.isOpen ? exchange.reject(NOBODY_ASKED) : handle(exchange)),
+      handle: (exchange) => (signIn.isOpen ? exchange.reject(AUTHENTICATION_DISABLED) : handle(exchange)),
     });
-  const give = (name: string, passes: Passes) => (exchange: Exchange) => {
+  const give = (name: string, passes: OneTimeTokens) => (exchange: Exchange) => {
     if (exchange.caller.proof === 'none') return exchange.reject(UNAUTHORIZED);
     const { text, expiresAtMs } = passes.create(exchange.caller, clock.now().unixMs);
     sendSecret(exchange, { [name]: text, expires_at: expiresAtMs / 1000 });
   };
-  post('login', OPEN, (exchange) => login(signIn, exchange));
-  post('logout', OPEN, (exchange) => logout(signIn, exchange));
+  post('login', PUBLIC_ACCESS, (exchange) => login(signIn, exchange));
+  post('logout', PUBLIC_ACCESS, (exchange) => logout(signIn, exchange));
   post('pass', pages, give('pass', browsers.passes));
   post('code', { realm: 'extension', need: 'own' }, give('code', browsers.codes));
 }
 
-const NOBODY_ASKED = reject('conflict', 'This cluster is open: everybody may come in');
+const AUTHENTICATION_DISABLED = reject('conflict', 'This cluster is open: everybody may come in');
 
 async function login(signIn: SignIn, exchange: Exchange): Promise<void> {
   const body = await exchange.readBody(MAX_BODY_BYTES);
   const text = isRejection(body) ? body : decodeJsonText(body);
-  const shown = isRejection(text) ? text : readShown(parseJsonText(text));
-  if (isRejection(shown)) return exchange.reject(shown);
-  const way = 'token' in shown ? 'token' : 'code' in shown ? 'code' : 'password';
-  exchange.tellAuditor(() => ({ event: 'login', action: way }));
-  const caller = await identify(signIn, shown, exchange.remoteIp);
+  const credentials = isRejection(text) ? text : parseCredentials(parseJsonText(text));
+  if (isRejection(credentials)) return exchange.reject(credentials);
+  const method = 'token' in credentials ? 'token' : 'code' in credentials ? 'code' : 'password';
+  exchange.tellAuditor(() => ({ event: 'login', action: method }));
+  const caller = await identify(signIn, credentials, exchange.remoteIp);
   if (isRejection(caller)) {
     const isWait = caller.code === 'too-many';
-    return exchange.reject(caller, isWait ? { 'Retry-After': String(WAIT_SECONDS) } : {});
+    return exchange.reject(caller, isWait ? { 'Retry-After': String(LOGIN_RETRY_AFTER_SECONDS) } : {});
   }
   exchange.caller = caller;
   const hasAccount = caller.level !== undefined && caller.isRoot !== true;
@@ -83,11 +83,11 @@ async function login(signIn: SignIn, exchange: Exchange): Promise<void> {
   if (isRejection(session)) return exchange.reject(session);
   const { expiresAtMs, key, secret } = session;
   const { level, principal: user, roles } = caller;
-  const told = { key, user, level, roles, expires_at: expiresAtMs / 1000 };
-  sendSecret(exchange, told, { 'Set-Cookie': cookieOf(secret, exchange.isEncrypted) });
+  const payload = { key, user, level, roles, expires_at: expiresAtMs / 1000 };
+  sendSecret(exchange, payload, { 'Set-Cookie': sessionCookie(secret, exchange.isEncrypted) });
 }
 
-function readShown(value: unknown): Shown | Rejection {
+function parseCredentials(value: unknown): LoginCredentials | Rejection {
   const { user, password, token, code } = (value ?? {}) as Readonly<Record<string, unknown>>;
   if (typeof user === 'string' && typeof password === 'string') return { user: user.trim(), password };
   if (typeof token === 'string') return { token: token.trim() };
@@ -95,22 +95,22 @@ function readShown(value: unknown): Shown | Rejection {
   return reject('invalid', 'Expecting {"user", "password"} or {"token"}');
 }
 
-async function identify(signIn: SignIn, shown: Shown, address: string): Promise<Caller | Rejection> {
+async function identify(signIn: SignIn, credentials: LoginCredentials, address: string): Promise<Caller | Rejection> {
   const { browsers, clock, guesses } = signIn;
   const nowMs = clock.now().unixMs;
-  if ('token' in shown) return signIn.readToken(shown.token, nowMs);
-  if ('code' in shown)
+  if ('token' in credentials) return signIn.readToken(credentials.token, nowMs);
+  if ('code' in credentials)
     return (
-      browsers.codes.take(shown.code, nowMs) ??
+      browsers.codes.take(credentials.code, nowMs) ??
       reject('unauthenticated', 'This link was used already, or is older than a minute: mesoctl ui makes another')
     );
-  const { password, user } = shown;
+  const { password, user } = credentials;
   if (!guesses.admits(user, address, nowMs))
-    return reject('too-many', `Too many wrong passwords: wait ${WAIT_SECONDS} seconds`);
+    return reject('too-many', `Too many wrong passwords: wait ${LOGIN_RETRY_AFTER_SECONDS} seconds`);
   const caller = await signIn.checkPassword(user, password);
   const isWrong = isRejection(caller) && caller.code === 'unauthenticated';
   // Only a wrong password counts against the rate limit, not an attempt that was skipped under load.
-  if (!isWrong) guesses.forgive(user, address);
+  if (!isWrong) guesses.recordSuccess(user, address);
   if (!isWrong) return caller;
   const left = guesses.left(user, address, nowMs);
   const tries = left === 1 ? '1 try is left' : `${left} tries are left`;
@@ -123,18 +123,18 @@ async function identify(signIn: SignIn, shown: Shown, address: string): Promise<
 const FEW_TRIES = 4;
 
 async function logout({ browsers }: SignIn, exchange: Exchange): Promise<void> {
-  const secret = secretOf(exchange.header('cookie'));
+  const secret = sessionSecretOf(exchange.header('cookie'));
   exchange.tellAuditor(() => (secret === undefined ? undefined : { event: 'logout', action: 'session' }));
   // The cookie alone is enough to close the session.
   if (secret !== undefined) await browsers.closeSession(secret);
-  exchange.send({ status: 200, headers: { 'Set-Cookie': cookieOf(undefined, exchange.isEncrypted) } });
+  exchange.send({ status: 200, headers: { 'Set-Cookie': sessionCookie(undefined, exchange.isEncrypted) } });
 }
 
-function sendSecret(exchange: Exchange, told: object, headers: Readonly<Record<string, string>> = {}): void {
+function sendSecret(exchange: Exchange, payload: object, headers: Readonly<Record<string, string>> = {}): void {
   exchange.send({
     status: 200,
     contentType: 'application/json',
-    body: JSON.stringify(told),
+    body: JSON.stringify(payload),
     headers: { ...headers, 'Cache-Control': 'no-store' },
   });
 }

@@ -9,17 +9,17 @@ import type { Verbosity } from '../../http/verbosity.js';
 import type { Exposition } from '../../metrics/exposition.js';
 import type { Metric } from '../../metrics/snapshot.js';
 import type { MasterKeys } from '../../security/master-keys.js';
-import type { AuthorityKeeper } from '../authority/authority-keeper.js';
-import type { Registrar } from '../authority/registrar.js';
-import type { OpenClients } from '../callers/open-clients.js';
+import type { CaManager } from '../authority/authority-keeper.js';
+import type { CertificateIssuer } from '../authority/registrar.js';
+import type { InsecureClientTracker } from '../callers/open-clients.js';
 import type { MasterView } from '../core/model/view.js';
 import type { ConnectionId, MasterEvent } from '../core/protocol.js';
-import type { DocumentDesk } from '../documents/document-desk.js';
+import type { ResponseCache } from '../documents/document-desk.js';
 import type { PendingExchanges } from '../pending-exchanges.js';
 import type { Registry } from '../registry/registry.js';
-import type { StoreDesk } from '../store/store-desk.js';
-import type { AccountDesk } from './account-calls.js';
-import type { Sights } from './sights.js';
+import type { StoreService } from '../store/store-desk.js';
+import type { AccountServices } from './account-calls.js';
+import type { VisibilityFilters } from './sights.js';
 
 /** This master's view of the leadership. */
 export type LeaderState =
@@ -29,24 +29,24 @@ export type LeaderState =
   | { readonly kind: 'following'; readonly leader: { readonly hostname: string; readonly port: number } }
   | { readonly kind: 'no-leader' };
 
-export interface MasterSite {
+export interface MasterHandlerContext {
   readonly config: MasterConfig;
   readonly clock: Clock;
   /** This master's identity in the term that it leads, or would lead next. */
   readonly masterInfo: mesos.MasterInfo;
   readonly registry: Omit<Registry, 'propose' | 'proposeToStore' | 'askStore' | 'close'>;
-  readonly store: StoreDesk;
+  readonly store: StoreService;
   /** Account management. Undefined in an open cluster. */
-  readonly desk?: AccountDesk | undefined;
+  readonly desk?: AccountServices | undefined;
   readonly productVersion: string;
   readonly files: SandboxFiles;
   readonly verbosity: Verbosity;
   readonly pending: PendingExchanges;
-  readonly documents: DocumentDesk;
+  readonly documents: ResponseCache;
   /** Filtered views for restricted callers. */
-  readonly sights: Sights;
+  readonly sights: VisibilityFilters;
   /** Node certificate management. Undefined in an open cluster. */
-  readonly nodes?: NodeDesk | undefined;
+  readonly nodes?: NodeServices | undefined;
   leader(): LeaderState;
   /** During a leader change, returns a promise that resolves when a leader is known or the wait times out. */
   vacancy(): Promise<void> | undefined;
@@ -74,12 +74,12 @@ export interface MasterSite {
 }
 
 /** The components that issue and manage node certificates in a secured cluster. */
-export interface NodeDesk {
+export interface NodeServices {
   readonly keys: Pick<MasterKeys, 'authorityOfAgents' | 'ring'>;
-  readonly registrar: Registrar;
-  readonly keeper: AuthorityKeeper;
+  readonly registrar: CertificateIssuer;
+  readonly keeper: CaManager;
   /** Tracks insecure clients. Undefined unless `--security optional` admits them. */
-  readonly openClients?: Pick<OpenClients, 'list'> | undefined;
+  readonly openClients?: Pick<InsecureClientTracker, 'list'> | undefined;
 }
 
-export type MasterHandler = (site: MasterSite, exchange: Exchange) => void | Promise<void>;
+export type MasterHandler = (context: MasterHandlerContext, exchange: Exchange) => void | Promise<void>;

@@ -15,7 +15,7 @@ import { SCHEDULER_STREAM_LIMITS, type StreamLimits, type StreamWriter } from '.
 import { registryDirectory } from '../registry/registry-location.js';
 
 /** The part of the handler context that the download uses. */
-export interface SnapshotSite {
+export interface SnapshotDownloadContext {
   readonly config: { readonly workDir: string };
   readonly registry: {
     /** Writes a snapshot to a new file at an absolute path. */
@@ -29,25 +29,25 @@ export interface SnapshotSite {
 const LIMITS: StreamLimits = { ...SCHEDULER_STREAM_LIMITS, endDeadlineMs: SCHEDULER_STREAM_LIMITS.stallMs };
 
 /** Creates the download handler. Each master needs its own, because it tracks the running download. */
-export function createSnapshotDownload(): (site: SnapshotSite, exchange: Exchange) => Promise<void> {
+export function createSnapshotDownload(): (context: SnapshotDownloadContext, exchange: Exchange) => Promise<void> {
   let isBusy = false;
-  return async (site, exchange) => {
+  return async (context, exchange) => {
     if (isBusy) {
       exchange.reject(reject('unavailable', 'another snapshot is being taken'));
       return;
     }
     isBusy = true;
-    const refusal = await answer(site, exchange).finally(() => {
+    const rejection = await answer(context, exchange).finally(() => {
       isBusy = false;
     });
     // Respond only after the cleanup, so that the client can retry immediately.
-    if (refusal !== undefined) exchange.reject(refusal);
+    if (rejection !== undefined) exchange.reject(rejection);
   };
 }
 
 /** Sends the snapshot, or returns a rejection if it cannot be taken. */
-async function answer(site: SnapshotSite, exchange: Exchange): Promise<Rejection | undefined> {
-  const { config, registry } = site;
+async function answer(context: SnapshotDownloadContext, exchange: Exchange): Promise<Rejection | undefined> {
+  const { config, registry } = context;
   const path = join(registryDirectory(config.workDir), 'download.snapshot');
   let file: FileHandle | undefined;
   try {
@@ -55,7 +55,7 @@ async function answer(site: SnapshotSite, exchange: Exchange): Promise<Rejection
     const { index } = await registry.saveSnapshot(path);
     file = await open(path, 'r');
     await rm(path);
-    if (await send(file, index, exchange)) site.onSnapshotSaved();
+    if (await send(file, index, exchange)) context.onSnapshotSaved();
     return undefined;
   } catch (error) {
     if (exchange.isAnswered) throw error;

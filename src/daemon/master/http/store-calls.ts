@@ -6,13 +6,13 @@
 import { MesoError, messageOf } from '../../../base/error.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import type { Exchange } from '../../../http/exchange.js';
-import { type Caller, SERVICES } from '../../../security/caller.js';
+import { type Caller, SERVICES_CALLER } from '../../../security/caller.js';
 import type * as api from '../../../wire/gen/mesoctl-api.js';
 import type * as registry from '../../../wire/gen/mesoctl-registry.js';
 import type { MessageFormat } from '../../../wire/media-type.js';
 import { parseLease, SERVICES_NAMESPACE } from '../../../wire/validation/store-call.js';
 import type { ReceivedCall } from '../../http/handle-call.js';
-import type { MasterSite } from './site.js';
+import type { MasterHandlerContext } from './site.js';
 
 /** Names the lease under which a scheduler acts. Its calls are rejected once another holder has the lease. */
 const LEASE_HEADER = 'mesoctl-lease';
@@ -33,24 +33,24 @@ export function isStoreCall(call: api.Call): call is StoreCall {
 }
 
 /** Needs no login, because it is how a service is found. A master without a leader answers 503, so that the client asks one with current knowledge. */
-export async function findHolder(site: MasterSite, call: api.Call): Promise<api.Response | Rejection> {
+export async function getLeaseHolder(context: MasterHandlerContext, call: api.Call): Promise<api.Response | Rejection> {
   const { name = '', namespace = '' } = call.lease_get ?? {};
-  if (site.leader().kind === 'no-leader') return reject('unavailable', 'No leader elected');
+  if (context.leader().kind === 'no-leader') return reject('unavailable', 'No leader elected');
   try {
-    return { type: 'LEASE_GET', lease: await site.store.holderOf({ namespace, name }) };
+    return { type: 'LEASE_GET', lease: await context.store.holderOf({ namespace, name }) };
   } catch (error) {
     return reject('unavailable', messageOf(error));
   }
 }
 
-export async function answerStoreCall(
-  site: MasterSite,
+export async function handleStoreCall(
+  context: MasterHandlerContext,
   { call, exchange, format }: ReceivedCall<api.Call> & { readonly call: StoreCall },
 ): Promise<api.Response | undefined> {
-  const writer = writerOf(site, exchange.caller, namespaceOf(call));
+  const writer = writerOf(context, exchange.caller, namespaceOf(call));
   const answer = isRejection(writer)
     ? writer
-    : await answerOf(site, call, { exchange, format, writer }).catch(toRejection);
+    : await dispatch(context, call, { exchange, format, writer }).catch(toRejection);
   if (!isRejection(answer)) return answer;
   exchange.reject(answer, answer.code === 'too-many' ? { 'Retry-After': '1' } : {});
   return undefined;
@@ -60,20 +60,20 @@ export async function answerStoreCall(
  * Returns a rejection if the request names a lease that is no longer current. Undefined if it is current or none is
  * named.
  */
-export function refusalByLease(
-  site: MasterSite,
+export function checkSchedulerLease(
+  context: MasterHandlerContext,
   exchange: Exchange,
 ): Rejection | undefined | Promise<Rejection | undefined> {
   const text = exchange.header(LEASE_HEADER);
   if (text === undefined) return undefined;
   const lease = parseLease(text);
   if (lease === undefined) return reject('invalid', 'Expecting the header Mesoctl-Lease to be NAMESPACE/NAME/TOKEN');
-  const judge = (isCurrent: boolean | Rejection): Rejection | undefined => {
+  const evaluate = (isCurrent: boolean | Rejection): Rejection | undefined => {
     if (isRejection(isCurrent)) return isCurrent;
     return isCurrent ? undefined : reject('conflict', `The lease ${text} has gone to somebody else`);
   };
-  const isCurrent = site.store.isCurrentLease(lease);
-  return typeof isCurrent === 'boolean' ? judge(isCurrent) : isCurrent.then(judge, toRejection);
+  const isCurrent = context.store.isCurrentLease(lease);
+  return typeof isCurrent === 'boolean' ? evaluate(isCurrent) : isCurrent.then(evaluate, toRejection);
 }
 
 /** Returns whether the request comes from the master's own services process, by the lease that it names. */
@@ -81,14 +81,14 @@ export function namesServicesLease(exchange: Exchange): boolean {
   return parseLease(exchange.header(LEASE_HEADER) ?? '')?.namespace === SERVICES_NAMESPACE;
 }
 
-async function answerOf(
-  site: MasterSite,
+async function dispatch(
+  context: MasterHandlerContext,
   call: StoreCall,
   by: { readonly exchange: Exchange; readonly format: MessageFormat; readonly writer: registry.StoreWriter },
 ): Promise<api.Response | Rejection | undefined> {
   const { exchange, format, writer } = by;
   const { lease_release: release, lease_take: take, store_read: read, store_watch: watch, store_write: write } = call;
-  const { store } = site;
+  const { store } = context;
   if (call.type === 'STORE_READ' && read !== undefined) {
     const entries = await store.read(read, writer);
     return isRejection(entries) ? entries : { type: call.type, store_entries: entries };
@@ -112,14 +112,14 @@ function namespaceOf(call: StoreCall): string {
 }
 
 /** Returns the identity that the registry checks against the namespace's owner, or a rejection. */
-function writerOf(site: MasterSite, caller: Caller, namespace: string): registry.StoreWriter | Rejection {
+function writerOf(context: MasterHandlerContext, caller: Caller, namespace: string): registry.StoreWriter | Rejection {
   const { isRoot = false, level, principal, proof } = caller;
   const mayAll =
     isRoot ||
     level === 'admin' ||
-    (proof === 'ticket' && principal === SERVICES.principal && namespace === SERVICES_NAMESPACE);
+    (proof === 'ticket' && principal === SERVICES_CALLER.principal && namespace === SERVICES_NAMESPACE);
   if (mayAll) return { principal, may_all: true };
-  if (site.desk !== undefined && namespace === SERVICES_NAMESPACE)
+  if (context.desk !== undefined && namespace === SERVICES_NAMESPACE)
     return reject('forbidden', `The namespace ${SERVICES_NAMESPACE} belongs to the masters`);
   if (level === 'view')
     return reject('forbidden', `${principal} (view) may not use the store: that takes level framework or operate`);

@@ -3,7 +3,7 @@
  * hundreds of thousands of tasks. It uses a few large arrays, because collecting that many small objects would stall
  * the event loop.
  */
-import { bytesAsText } from '../../../http/body-parts.js';
+import { toLatin1Bytes } from '../../../http/body-parts.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 
 export const COUNTED_STATES: readonly mesos.TaskState[] = [
@@ -19,12 +19,12 @@ export const COUNTED_STATES: readonly mesos.TaskState[] = [
   'TASK_UNREACHABLE',
 ];
 /** The index shared by all other states, which are counted but not reported. */
-export const OTHERS = COUNTED_STATES.length;
+export const OTHER_STATES_INDEX = COUNTED_STATES.length;
 const NONE = -1;
-const ROOM = COUNTED_STATES.length + 1;
+const SLOTS_PER_AGENT = COUNTED_STATES.length + 1;
 
 /** The agent and state of each task on a page, as parallel arrays. */
-export interface TaskPlaces {
+export interface TaskColumns {
   readonly agentIds: readonly string[];
   /** Indexes into `COUNTED_STATES`. */
   readonly states: Uint8Array;
@@ -56,7 +56,7 @@ export class SummaryCounts {
 
   /** `agents` is the number of registered agents to report. Others have only unreachable or completed tasks. */
   constructor(readonly agents: number) {
-    this.#states = new Int32Array(agents * ROOM);
+    this.#states = new Int32Array(agents * SLOTS_PER_AGENT);
   }
 
   enter(agentId: string): number {
@@ -67,16 +67,16 @@ export class SummaryCounts {
   }
 
   /** Counts one framework's tasks, yielding after each page. */
-  *count(framework: number, pages: readonly TaskPlaces[]): Generator<void, FrameworkCounts, void> {
-    const states = new Int32Array(ROOM);
+  *count(framework: number, pages: readonly TaskColumns[]): Generator<void, FrameworkCounts, void> {
+    const states = new Int32Array(SLOTS_PER_AGENT);
     const agents: number[] = [];
     for (const page of pages) {
-      let place = 0;
+      let index = 0;
       for (const id of page.agentIds) {
         const agent = this.#numbers.get(id) ?? this.enter(id);
-        const state = page.states[place++] ?? OTHERS;
+        const state = page.states[index++] ?? OTHER_STATES_INDEX;
         states[state] = (states[state] ?? 0) + 1;
-        const at = agent * ROOM + state;
+        const at = agent * SLOTS_PER_AGENT + state;
         if (agent < this.agents) this.#states[at] = (this.#states[at] ?? 0) + 1;
         const before = this.#lastPair[agent] ?? NONE;
         if (this.#frameworkOfPair[before] === framework) continue;
@@ -90,7 +90,7 @@ export class SummaryCounts {
   }
 
   statesOf(agent: number): Int32Array {
-    return this.#states.subarray(agent * ROOM, (agent + 1) * ROOM);
+    return this.#states.subarray(agent * SLOTS_PER_AGENT, (agent + 1) * SLOTS_PER_AGENT);
   }
 
   frameworksOf(agent: number): number[] {
@@ -103,5 +103,5 @@ export class SummaryCounts {
 
 /** Serializes an id as a JSON list entry with a leading comma. */
 export function entryOf(id: string): string {
-  return bytesAsText(`,${JSON.stringify(id)}`);
+  return toLatin1Bytes(`,${JSON.stringify(id)}`);
 }

@@ -6,15 +6,15 @@
  * redirect to a master that they cannot access. Tunnelled requests pass the same checks as all others.
  */
 import type { Socket } from 'node:net';
-import type { Access } from '../../../http/access.js';
-import type { Upgrade, UpgradeHandler, UpgradeRefusal } from '../../../http/server.js';
+import type { RouteAccess } from '../../../http/access.js';
+import type { UpgradeRoute, UpgradeHandler, UpgradeRejection } from '../../../http/server.js';
 import { hostAndPort } from '../../../net/address.js';
 import { TUNNEL_PROTOCOL } from '../../../wire/tunnel-protocol.js';
-import { lend } from '../../http/callers/tunnel-callers.js';
-import type { MasterSite } from './site.js';
+import { setTunnelCredentials } from '../../http/callers/tunnel-callers.js';
+import type { MasterHandlerContext } from './site.js';
 
 /** Any authenticated caller may open a tunnel. Each request in it is authorized separately. */
-const ACCESS: Access = { realm: 'extension', need: 'by-call' };
+const ACCESS: RouteAccess = { realm: 'extension', need: 'by-call' };
 const SWITCHED = [
   'HTTP/1.1 101 Switching Protocols',
   `Upgrade: ${TUNNEL_PROTOCOL}`,
@@ -22,22 +22,22 @@ const SWITCHED = [
   '\r\n',
 ].join('\r\n');
 
-export class Tunnels implements Upgrade {
+export class Tunnels implements UpgradeRoute {
   readonly access = ACCESS;
-  readonly #site: Pick<MasterSite, 'leader'>;
+  readonly #context: Pick<MasterHandlerContext, 'leader'>;
   readonly #serve: (socket: Socket) => void;
   readonly #open = new Set<Socket>();
 
   /** `serve` hands a socket to the HTTP server as an ordinary connection. */
-  constructor(site: Pick<MasterSite, 'leader'>, serve: (socket: Socket) => void) {
-    this.#site = site;
+  constructor(context: Pick<MasterHandlerContext, 'leader'>, serve: (socket: Socket) => void) {
+    this.#context = context;
     this.#serve = serve;
   }
 
   readonly take: UpgradeHandler = (request, socket, head, caller) => {
-    const refusal = this.#refusal(request.url ?? '');
-    if (refusal !== undefined) return refusal;
-    lend(socket, { caller, authorization: request.headers.authorization });
+    const rejection = this.#rejection(request.url ?? '');
+    if (rejection !== undefined) return rejection;
+    setTunnelCredentials(socket, { caller, authorization: request.headers.authorization });
     this.#open.add(socket.once('close', () => this.#open.delete(socket)));
     socket.write(SWITCHED);
     if (head.length > 0) socket.unshift(head);
@@ -50,8 +50,8 @@ export class Tunnels implements Upgrade {
     for (const socket of this.#open) socket.destroy();
   }
 
-  #refusal(target: string): UpgradeRefusal | undefined {
-    const state = this.#site.leader();
+  #rejection(target: string): UpgradeRejection | undefined {
+    const state = this.#context.leader();
     if (state.kind === 'leading') return undefined;
     if (state.kind !== 'following') return { status: 503, message: 'No leader elected' };
     const { hostname, port } = state.leader;

@@ -1,7 +1,7 @@
 /** Lists the configured role weights for the APIs. All other roles have weight 1. */
 import type * as mesos from '../../../wire/gen/mesos.js';
-import type { MasterSite } from './site.js';
+import type { MasterHandlerContext } from './site.js';
 
-export function weightInfos(site: MasterSite): mesos.WeightInfo[] {
-  return Array.from(site.view().weights, ([role, weight]) => ({ role, weight }));
+export function weightInfos(context: MasterHandlerContext): mesos.WeightInfo[] {
+  return Array.from(context.view().weights, ([role, weight]) => ({ role, weight }));
 }

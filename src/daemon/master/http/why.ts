@@ -8,94 +8,94 @@
 import type { Clock, Instant } from '../../../base/clock.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import type {
-  Answer,
-  Explanation,
-  Finding,
-  Holder,
-  Question,
-  Reason,
-  Standing,
+  ExplainResult,
+  IncrementalExplain,
+  ExplainEntry,
+  ResourceHolder,
+  ExplainQuery,
+  ExplainReason,
+  ShareRank,
 } from '../../../offers/explain/answer.js';
 import { Resources } from '../../../offers/resources/resources.js';
 import { validateResources } from '../../../offers/resources/validation.js';
 import type * as api from '../../../wire/gen/mesoctl-api.js';
 import type { MasterView } from '../core/model/view.js';
-import { clusterFactsOf } from '../core/read/cluster-facts.js';
-import type { MasterSite } from './site.js';
+import { explainContextOf } from '../core/read/cluster-facts.js';
+import type { MasterHandlerContext } from './site.js';
 
-export type WhySite = Pick<MasterSite, 'clock' | 'leader' | 'view' | 'explainInSlices'>;
+export type WhyContext = Pick<MasterHandlerContext, 'clock' | 'leader' | 'view' | 'explainInSlices'>;
 
 const SLICE_MS = 4;
 /** Work units between clock checks. A unit takes a few microseconds, and reading the clock about a tenth of one. */
-const PIECES_PER_LOOK = 32;
+const UNITS_PER_CLOCK_CHECK = 32;
 /** Deadline of a query, including its time in the queue. */
 const DEADLINE_MS = 10_000;
 /** Maximum number of queued and running queries. A user or UI has only one or two in flight. */
-const MAX_QUESTIONS = 32;
+const MAX_QUERIES = 32;
 
-const BUSY = reject('unavailable', `${MAX_QUESTIONS} questions wait for their answers: try again later`);
+const BUSY = reject('unavailable', `${MAX_QUERIES} questions wait for their answers: try again later`);
 const LATE = reject('unavailable', `The master is too busy to answer within ${DEADLINE_MS / 1000} s: try again later`);
 const DEPOSED = reject('unavailable', 'The leader changed meanwhile: ask again');
 
 /**
  * Handles a validated WHY call (wire/validation/extension-call). `isGone` returns whether the client has disconnected.
  */
-export type WhyDesk = (
-  site: WhySite,
+export type WhyHandler = (
+  context: WhyContext,
   call: api.Call_Why,
   isGone: () => boolean,
 ) => Promise<api.Response_Why | Rejection>;
 
 /** Creates a master's WHY handler with its queue. */
-export function createWhyDesk(): WhyDesk {
+export function createWhyHandler(): WhyHandler {
   let waiting = 0;
   let last: Promise<unknown> = Promise.resolve();
-  return async (site, call, isGone) => {
-    if (waiting >= MAX_QUESTIONS) return BUSY;
+  return async (context, call, isGone) => {
+    if (waiting >= MAX_QUERIES) return BUSY;
     waiting++;
-    const untilMs = site.clock.now().monotonicMs + DEADLINE_MS;
-    const answer = last.then(() => answerWhy(site, call, () => stopOf(site, untilMs, isGone)));
+    const untilMs = context.clock.now().monotonicMs + DEADLINE_MS;
+    const answer = last.then(() => answerWhy(context, call, () => stopOf(context, untilMs, isGone)));
     last = answer.catch(() => undefined).finally(() => waiting--);
     return await answer;
   };
 }
 
-function stopOf(site: WhySite, untilMs: number, isGone: () => boolean): Rejection | undefined {
-  if (isGone() || site.leader().kind !== 'leading') return DEPOSED;
-  return site.clock.now().monotonicMs > untilMs ? LATE : undefined;
+function stopOf(context: WhyContext, untilMs: number, isGone: () => boolean): Rejection | undefined {
+  if (isGone() || context.leader().kind !== 'leading') return DEPOSED;
+  return context.clock.now().monotonicMs > untilMs ? LATE : undefined;
 }
 
 async function answerWhy(
-  site: WhySite,
+  context: WhyContext,
   call: api.Call_Why,
   findStop: () => Rejection | undefined,
 ): Promise<api.Response_Why | Rejection> {
-  const view = site.view();
-  const first = findStop() ?? questionOf(view, call);
+  const view = context.view();
+  const first = findStop() ?? queryOf(view, call);
   if (isRejection(first)) return first;
-  const work = site.explainInSlices(first, site.clock.now(), clusterFactsOf(view));
-  for (let resumedAt: Instant | undefined; ; resumedAt = site.clock.now()) {
-    const answer = runSlice(site.clock, work, resumedAt);
+  const work = context.explainInSlices(first, context.clock.now(), explainContextOf(view));
+  for (let resumedAt: Instant | undefined; ; resumedAt = context.clock.now()) {
+    const answer = runSlice(context.clock, work, resumedAt);
     if (answer !== undefined) return describeAnswer(answer);
     await new Promise((resolve) => setImmediate(resolve));
-    if (site.view() !== view) return DEPOSED;
+    if (context.view() !== view) return DEPOSED;
     // The queried framework or agent may have been removed between slices.
-    const stop = findStop() ?? questionOf(view, call);
+    const stop = findStop() ?? queryOf(view, call);
     if (isRejection(stop)) return stop;
   }
 }
 
-function runSlice(clock: Clock, work: Explanation, resumedAt: Instant | undefined): Answer | undefined {
+function runSlice(clock: Clock, work: IncrementalExplain, resumedAt: Instant | undefined): ExplainResult | undefined {
   const endMs = clock.now().monotonicMs + SLICE_MS;
   let next = work.next(resumedAt);
-  for (let pieces = 1; next.done !== true; pieces++) {
-    if (pieces % PIECES_PER_LOOK === 0 && clock.now().monotonicMs >= endMs) return undefined;
+  for (let units = 1; next.done !== true; units++) {
+    if (units % UNITS_PER_CLOCK_CHECK === 0 && clock.now().monotonicMs >= endMs) return undefined;
     next = work.next(undefined);
   }
   return next.value;
 }
 
-function questionOf(view: MasterView, call: api.Call_Why): Question | Rejection {
+function queryOf(view: MasterView, call: api.Call_Why): ExplainQuery | Rejection {
   const wire = call.resources ?? [];
   const frameworkId = call.framework_id?.value;
   const agentId = call.agent_id?.value;
@@ -119,7 +119,7 @@ function isKnownAgent({ agents, recoveredAgents, unreachableAgents }: MasterView
   return agents.has(agentId) || recoveredAgents.has(agentId) || unreachableAgents.has(agentId);
 }
 
-function describeAnswer(answer: Answer): api.Response_Why {
+function describeAnswer(answer: ExplainResult): api.Response_Why {
   return {
     summary: answer.summary,
     reasons: answer.reasons.map(describeReason),
@@ -131,7 +131,7 @@ function describeAnswer(answer: Answer): api.Response_Why {
   };
 }
 
-function describeReason(reason: Reason): api.Response_Reason {
+function describeReason(reason: ExplainReason): api.Response_Reason {
   return {
     code: reason.code,
     message: reason.message,
@@ -163,7 +163,7 @@ function describeReason(reason: Reason): api.Response_Reason {
   };
 }
 
-function describeHolder(holder: Holder) {
+function describeHolder(holder: ResourceHolder) {
   return {
     framework_id: idOf(holder.frameworkId),
     framework_name: holder.frameworkName,
@@ -176,11 +176,11 @@ function describeHolder(holder: Holder) {
   } satisfies api.Response_Holder;
 }
 
-function describeStanding({ role, frameworkId, frameworkName, share, weight }: Standing): api.Response_Standing {
+function describeStanding({ role, frameworkId, frameworkName, share, weight }: ShareRank): api.Response_Standing {
   return { role, framework_id: { value: frameworkId }, framework_name: frameworkName, share, weight };
 }
 
-function describeFinding(finding: Finding): api.Response_Finding {
+function describeFinding(finding: ExplainEntry): api.Response_Finding {
   return {
     agent_id: { value: finding.agentId },
     hostname: finding.hostname,

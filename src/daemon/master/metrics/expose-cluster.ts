@@ -3,7 +3,7 @@
  * that lists, `top` and the web UI use.
  */
 import type { Exposition, Sample } from '../../metrics/exposition.js';
-import { RESOURCES } from '../../metrics/named-families.js';
+import { RESOURCE_UNITS } from '../../metrics/named-families.js';
 import type { MasterView } from '../core/model/view.js';
 import { agentState } from '../core/read/extension.js';
 import { exposeRoles } from './expose-roles.js';
@@ -14,7 +14,7 @@ const TASK_STATES = ['TASK_STAGING', 'TASK_STARTING', 'TASK_RUNNING', 'TASK_KILL
 
 export function exposeCluster(into: Exposition, view: MasterView): void {
   exposeStates(into, view);
-  exposeEndings(into, view.counters);
+  exposeTerminalReasons(into, view.counters);
   exposeCounts(into, view);
   exposeRoles(into, view.roles());
 }
@@ -61,7 +61,7 @@ class Counts {
 /**
  * Converts counters such as `master/task_failed/source_executor/reason_command_executor_failed` to labelled samples.
  */
-function exposeEndings(into: Exposition, counters: ReadonlyMap<string, number>): void {
+function exposeTerminalReasons(into: Exposition, counters: ReadonlyMap<string, number>): void {
   const samples: Sample[] = [];
   for (const [name, count] of counters) {
     const [, state, source, reason] = /^master\/task_(\w+)\/source_(\w+)\/reason_(\w+)$/.exec(name) ?? [];
@@ -82,7 +82,7 @@ function exposeCounts(into: Exposition, { frameworks, happenings }: MasterView):
   into.add('mesoctl_master_offers_accepted_total', 'Offers that were accepted.', happenings.offersAccepted);
   into.add('mesoctl_master_offers_declined_total', 'Offers that were declined.', happenings.offersDeclined);
   into.add('mesoctl_master_offers_rescinded_total', 'Offers that were taken back.', happenings.offersRescinded);
-  const offered = RESOURCES.map(([key, resource, factor]): Sample => {
+  const offered = RESOURCE_UNITS.map(([key, resource, factor]): Sample => {
     let milli = 0;
     for (const { offeredTally } of frameworks.values()) milli += offeredTally[key];
     return [{ resource }, (milli / 1000) * factor];

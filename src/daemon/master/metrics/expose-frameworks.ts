@@ -8,7 +8,7 @@ import { LAUNCH_LABEL } from '../../../wire/launch-label.js';
 import type { Exposition } from '../../metrics/exposition.js';
 import type { FrameworkView, MasterView } from '../core/model/view.js';
 import { frameworkUsage } from '../core/read/extension.js';
-import { MOST_LISTED, type Reading, samplesOf } from './series.js';
+import { MAX_SERIES_ENTITIES, type EntityMetric, samplesOf } from './series.js';
 
 interface Listed {
   readonly framework: FrameworkView;
@@ -16,7 +16,7 @@ interface Listed {
   readonly isWaiting: boolean;
 }
 
-const READINGS: readonly Reading<Listed>[] = [
+const READINGS: readonly EntityMetric<Listed>[] = [
   ['connected', 'Whether the scheduler of the framework is there.', ({ framework }) => (framework.connected ? 1 : 0)],
   ['waiting', 'Whether the framework would take anything and has no offer.', ({ isWaiting }) => (isWaiting ? 1 : 0)],
   ['tasks', 'Tasks of the framework that are there.', ({ usage }) => usage.tasks],
@@ -40,7 +40,7 @@ function listFrameworks(view: MasterView): readonly Listed[] {
   const totals = view.totals();
   const { waitingFrameworks } = view.allocator();
   for (const framework of view.frameworks.values()) {
-    if (listed.length === MOST_LISTED) break;
+    if (listed.length === MAX_SERIES_ENTITIES) break;
     if (framework.info.labels?.labels?.some(({ key }) => key === LAUNCH_LABEL) === true) continue;
     const isWaiting = waitingFrameworks.has(framework.id);
     listed.push({ framework, usage: frameworkUsage(framework, totals), isWaiting });

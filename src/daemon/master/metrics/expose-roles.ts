@@ -1,13 +1,13 @@
 /** Per-role Prometheus metrics. Amounts and shares include descendant roles. */
-import type { RoleUse } from '../../../offers/allocator/allocator.js';
+import type { RoleUsage } from '../../../offers/allocator/allocator.js';
 import type { Exposition } from '../../metrics/exposition.js';
-import { RESOURCES } from '../../metrics/named-families.js';
-import { MOST_LISTED, type Reading, samplesOf } from './series.js';
+import { RESOURCE_UNITS } from '../../metrics/named-families.js';
+import { MAX_SERIES_ENTITIES, type EntityMetric, samplesOf } from './series.js';
 
 /** Maximum role name length. Longer names are skipped, because truncated labels could collide. */
-const MOST_CHARS = 200;
+const MAX_NAME_CHARS = 200;
 
-const READINGS: readonly Reading<RoleUse>[] = [
+const READINGS: readonly EntityMetric<RoleUsage>[] = [
   ['dominant_share_ratio', 'Largest part of any resource that the role has.', (role) => role.dominantShare],
   ['fair_share_ratio', 'The part of the cluster that is due to the role, if it wants any.', (role) => role.fairShare],
 ];
@@ -18,7 +18,7 @@ type Amounts = ReadonlyMap<string, number> | undefined;
 const AMOUNTS: readonly (readonly [
   name: string,
   help: string,
-  of: (role: RoleUse) => Amounts,
+  of: (role: RoleUsage) => Amounts,
   least: 0 | undefined,
 ])[] = [
   ['allocated', 'What the role has of a resource.', ({ allocated }) => allocated, 0],
@@ -27,9 +27,9 @@ const AMOUNTS: readonly (readonly [
   ['limit', 'Quota: the most that the role may have of a resource.', ({ limit }) => limit, undefined],
 ];
 
-export function exposeRoles(into: Exposition, all: readonly RoleUse[]): void {
+export function exposeRoles(into: Exposition, all: readonly RoleUsage[]): void {
   into.add('mesoctl_master_roles', 'Roles, those included that have no series of their own.', all.length);
-  const roles = all.filter(({ name }) => name.length <= MOST_CHARS).slice(0, MOST_LISTED);
+  const roles = all.filter(({ name }) => name.length <= MAX_NAME_CHARS).slice(0, MAX_SERIES_ENTITIES);
   for (const [name, help, read] of READINGS)
     into.add(
       `mesoctl_master_role_${name}`,
@@ -37,7 +37,7 @@ export function exposeRoles(into: Exposition, all: readonly RoleUse[]): void {
       samplesOf(roles, (role) => ({ role: role.name }), read),
     );
   const amounts = roles.flatMap((role) =>
-    RESOURCES.map(([key, resource, factor]) => ({ role, key, resource, factor })),
+    RESOURCE_UNITS.map(([key, resource, factor]) => ({ role, key, resource, factor })),
   );
   for (const [name, help, amountsOf, least] of AMOUNTS)
     into.add(

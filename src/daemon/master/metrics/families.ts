@@ -1,5 +1,5 @@
 /** Maps Mesos metrics to Prometheus metric families. See src/daemon/metrics/DESIGN.md. */
-import type { NamedFamily } from '../../metrics/named-families.js';
+import type { MesosMetricFamily } from '../../metrics/named-families.js';
 
 const MESSAGES =
   'register_framework reregister_framework unregister_framework deactivate_framework kill_task status_update_acknowledgement ' +
@@ -8,7 +8,7 @@ const MESSAGES =
   'exited_executor update_slave executor_to_framework operation_status_update';
 
 /** The families that every master exports. */
-export const MASTER_FAMILIES: readonly NamedFamily[] = [
+export const MASTER_FAMILIES: readonly MesosMetricFamily[] = [
   {
     name: 'mesoctl_master_is_leader',
     help: 'Whether this master leads; the others say nothing of the cluster.',
@@ -33,7 +33,7 @@ export const MASTER_FAMILIES: readonly NamedFamily[] = [
 ];
 
 /** The families that only the leader exports. */
-export const CLUSTER_FAMILIES: readonly NamedFamily[] = [
+export const CLUSTER_FAMILIES: readonly MesosMetricFamily[] = [
   {
     name: 'mesoctl_master_stream_subscribers',
     help: 'Clients that follow the events of the cluster, by API.',

@@ -5,12 +5,12 @@
 import { statSync } from 'node:fs';
 import type { Clock } from '../../../base/clock.js';
 import type { Allocator, AllocatorOptions } from '../../../offers/allocator/allocator.js';
-import type { MembersPicture } from '../../../raft/node/protocol.js';
+import type { RaftMembersView } from '../../../raft/node/protocol.js';
 import type { StoreNamespace } from '../../../wire/gen/mesoctl-registry.js';
 import type { MasterConfig } from '../../config/master-config.js';
 import type { Exposition } from '../../metrics/exposition.js';
-import { inTime } from '../../metrics/in-time.js';
-import { addNamed, addResources } from '../../metrics/named-families.js';
+import { withMetricTimeout } from '../../metrics/in-time.js';
+import { addMesosFamilies, addResourceFamilies } from '../../metrics/named-families.js';
 import { type Metric, sortByName } from '../../metrics/snapshot.js';
 import { collectSystemMetrics } from '../../metrics/system-metrics.js';
 import { TimingWindow } from '../../metrics/timing-window.js';
@@ -31,7 +31,7 @@ export interface MetricSources {
   /** Voting members of the cluster, as far as this master knows. */
   readonly ensembleSize: number;
   /** Returns this master's current view of the Raft members. */
-  members(): Promise<MembersPicture>;
+  members(): Promise<RaftMembersView>;
   /** Returns the usage of each store namespace. */
   namespaces(): Promise<readonly StoreNamespace[]>;
 }
@@ -116,11 +116,11 @@ export class MasterMetrics {
   async expose(sources: MetricSources, into: Exposition): Promise<void> {
     const { view } = sources;
     const metrics = this.#collectCommon(sources);
-    addNamed(into, metrics, MASTER_FAMILIES);
+    addMesosFamilies(into, metrics, MASTER_FAMILIES);
     this.#exposeTimes(into);
     if (view.electedAtUnixMs === undefined) return;
-    addNamed(into, metrics, CLUSTER_FAMILIES);
-    addResources(into, metrics, { name: 'mesoctl_master', prefix: 'master' });
+    addMesosFamilies(into, metrics, CLUSTER_FAMILIES);
+    addResourceFamilies(into, metrics, { name: 'mesoctl_master', prefix: 'master' });
     exposeCluster(into, view);
     if (this.config.publishPerFrameworkMetrics) exposeFrameworks(into, view);
     into.add(
@@ -173,14 +173,14 @@ export class MasterMetrics {
 
 /** Exports the number of connected voters, including this master. */
 async function exposeMembers(into: Exposition, { members }: MetricSources): Promise<void> {
-  const seen = await inTime(members());
+  const seen = await withMetricTimeout(members());
   if (seen === undefined) return;
   const connected = seen.members.filter(({ isConnected, isSelf, role }) => role === 'voter' && (isSelf || isConnected));
   into.add('mesoctl_master_voters_connected', 'Masters that vote and are there, this one included.', connected.length);
 }
 
 async function exposeStore(into: Exposition, { namespaces }: MetricSources, limitBytes: number): Promise<void> {
-  const seen = await inTime(namespaces());
+  const seen = await withMetricTimeout(namespaces());
   if (seen === undefined) return;
   const add = (name: string, help: string, read: (namespace: StoreNamespace) => number) =>
     into.add(

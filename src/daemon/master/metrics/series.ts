@@ -2,18 +2,18 @@
 import type { Labels, Sample } from '../../metrics/exposition.js';
 
 /** Maximum number of roles or frameworks with their own series. The oldest are chosen. */
-export const MOST_LISTED = 1_000;
+export const MAX_SERIES_ENTITIES = 1_000;
 
 /** A per-entity metric: name suffix, help text and value function. An undefined value omits the sample. */
-export type Reading<Thing> = readonly [name: string, help: string, read: (thing: Thing) => number | undefined];
+export type EntityMetric<Entity> = readonly [name: string, help: string, read: (entity: Entity) => number | undefined];
 
 export function* samplesOf<Thing>(
-  things: Iterable<Thing>,
-  labelsOf: (thing: Thing) => Labels,
-  read: (thing: Thing) => number | undefined,
+  entities: Iterable<Thing>,
+  labelsOf: (entity: Thing) => Labels,
+  read: (entity: Thing) => number | undefined,
 ): Generator<Sample, void> {
-  for (const thing of things) {
-    const value = read(thing);
-    if (value !== undefined) yield [labelsOf(thing), value];
+  for (const entity of entities) {
+    const value = read(entity);
+    if (value !== undefined) yield [labelsOf(entity), value];
   }
 }

@@ -14,7 +14,7 @@ export class DecodedRecords<T extends object> {
     this.#type = type;
   }
 
-  /** Decodes a record. `value` must be the buffer from `RecordBook`, because its identity is the cache key. */
+  /** Decodes a record. `value` must be the buffer from `RecordStore`, because its identity is the cache key. */
   decode(value: Uint8Array): Readonly<T> | Rejection {
     let found = this.#known.get(value);
     if (found === undefined) {

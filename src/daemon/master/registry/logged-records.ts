@@ -1,5 +1,5 @@
 /**
- * The `RecordBook` backed by the replicated log. It receives updates from the log worker and proposes changes as
+ * The `RecordStore` backed by the replicated log. It receives updates from the log worker and proposes changes as
  * registry operations.
  */
 import { MesoError } from '../../../base/error.js';
@@ -7,10 +7,10 @@ import { isRejection } from '../../../base/rejection.js';
 import { decodeProtobuf } from '../../../wire/codec.js';
 import * as registry from '../../../wire/gen/mesoctl-registry.js';
 import type { RegistryResult } from '../core/protocol.js';
-import { type RecordBook, type RecordKind, RecordShelf, type RecordValue } from './record-book.js';
+import { type RecordStore, type RecordKind, RecordCache, type RecordValue } from './record-book.js';
 import type { Registry } from './registry.js';
 
-export class LoggedRecords extends RecordShelf implements RecordBook {
+export class ReplicatedRecords extends RecordCache implements RecordStore {
   readonly #propose: Registry['propose'];
 
   constructor(propose: Registry['propose']) {

@@ -3,7 +3,7 @@
  * leader also uses. Like all of registry-machine.ts, they are deterministic, and a rejected operation changes nothing.
  */
 import type * as registry from '../../../wire/gen/mesoctl-registry.js';
-import { type MaintenancePlan, withSchedule, withStarted, withStopped } from '../core/model/maintenance-plan.js';
+import { type MaintenancePlan, withSchedule, withMaintenanceStarted, withMaintenanceStopped } from '../core/model/maintenance-plan.js';
 import type { RegistryResult } from '../core/protocol.js';
 import { OK, refuse } from './registry-result.js';
 import type { RegistryTables } from './registry-tables.js';
@@ -18,7 +18,7 @@ export function startMaintenance(
   { machine_ids: ids = [] }: registry.StartMaintenance,
 ): RegistryResult {
   const before = planOf(tables);
-  return put(tables, before, withStarted(before, ids));
+  return put(tables, before, withMaintenanceStarted(before, ids));
 }
 
 export function stopMaintenance(
@@ -26,7 +26,7 @@ export function stopMaintenance(
   { machine_ids: ids = [] }: registry.StopMaintenance,
 ): RegistryResult {
   const before = planOf(tables);
-  return put(tables, before, withStopped(before, ids));
+  return put(tables, before, withMaintenanceStopped(before, ids));
 }
 
 function planOf(tables: RegistryTables): MaintenancePlan {

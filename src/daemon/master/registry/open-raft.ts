@@ -7,7 +7,7 @@ import type { Logger } from '../../../base/system/logger.js';
 import { openWorker } from '../../../base/system/worker.js';
 import { isLoopback } from '../../../net/ip.js';
 import { DEFAULT_LIMITS, DEFAULT_TIMING } from '../../../raft/core/options.js';
-import type { LeadershipPicture } from '../../../raft/node/protocol.js';
+import type { LeadershipView } from '../../../raft/node/protocol.js';
 import { RaftMember } from '../../../raft/node/raft-member.js';
 import type { RaftSecurity } from '../../../raft/node/settings.js';
 import { DEFAULT_TRANSPORT_LIMITS } from '../../../raft/transport/peer-protocol.js';
@@ -30,8 +30,8 @@ export interface OpenRaftOptions {
   /** Whether the work directory was just created for this start, so that no other master can know it. */
   readonly isNew: boolean;
   readonly security?: RaftSecurity | undefined;
-  onPicture(picture: LeadershipPicture): void;
-  /** Receives updates of the registry's records; see `LoggedRecords.onShared`. */
+  onPicture(picture: LeadershipView): void;
+  /** Receives updates of the registry's records; see `ReplicatedRecords.onShared`. */
   onShared(data: Uint8Array): void;
   onEnded(error: MesoError | undefined): void;
 }

@@ -13,12 +13,12 @@ import {
   decodeResults,
   encodeEntry,
   featuresNeeded,
-  type Lot,
+  type OperationBatch,
   MAX_ENTRY_OPERATIONS,
   splitOperations,
 } from './registry-codec.js';
 
-export interface ProposalLaneOptions {
+export interface ProposalBatcherOptions {
   readonly clock: Clock;
   /** Returns the term that this master leads, or 0 if it is not the leader. */
   leadTerm(): number;
@@ -40,14 +40,14 @@ const TIMER_GRAIN_MS = 1;
 /** Time for a suspended leader to learn of its successor after it resumes. */
 const RESUME_GRACE_MS = 1_000;
 /** Errors that definitively reject an entry: it is too large, or a member does not support its operations. */
-const REFUSALS: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>(['BAD_INPUT', 'REFUSED']);
+const REJECTION_CODES: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>(['BAD_INPUT', 'REFUSED']);
 
-export class ProposalLane {
-  readonly #options: ProposalLaneOptions;
+export class ProposalBatcher {
+  readonly #options: ProposalBatcherOptions;
   #proposals: Proposal[] = [];
   #committing: Promise<void> | undefined;
 
-  constructor(options: ProposalLaneOptions) {
+  constructor(options: ProposalBatcherOptions) {
     this.#options = options;
   }
 
@@ -63,7 +63,7 @@ export class ProposalLane {
   }
 
   /** Rejects the queued proposals, because their term has ended. */
-  leaveOffice(): void {
+  rejectQueued(): void {
     const lost = new MesoError('NOT_LEADER', 'this master leads no more');
     for (const { reject } of this.#proposals.splice(0)) reject(lost);
   }
@@ -73,7 +73,7 @@ export class ProposalLane {
     const term = this.#options.leadTerm();
     const results: RegistryResult[] = [];
     for (const run of runsOfOneLevel(operations))
-      for (const lot of splitOperations(run)) results.push(...(await this.#commitLot(term, lot)));
+      for (const entry of splitOperations(run)) results.push(...(await this.#commitEntry(term, entry)));
     return results;
   }
 
@@ -115,14 +115,14 @@ export class ProposalLane {
    * Commits one entry. If the log rejects it, it can never take effect, so this returns failed results instead of a
    * fatal error.
    */
-  async #commitLot(term: number, lot: Lot): Promise<readonly RegistryResult[]> {
-    const data = encodeEntry(lot, this.#options.clock.now().unixMs);
+  async #commitEntry(term: number, entry: OperationBatch): Promise<readonly RegistryResult[]> {
+    const data = encodeEntry(entry, this.#options.clock.now().unixMs);
     let result: Uint8Array;
     try {
-      result = await this.#proposeEntry(term, data, featuresNeeded(lot.operations));
+      result = await this.#proposeEntry(term, data, featuresNeeded(entry.operations));
     } catch (error) {
-      if (!(error instanceof MesoError) || !REFUSALS.has(error.code)) throw error;
-      return lot.operations.map(() => ({ ok: false, message: error.message }));
+      if (!(error instanceof MesoError) || !REJECTION_CODES.has(error.code)) throw error;
+      return entry.operations.map(() => ({ ok: false, message: error.message }));
     }
     // A result from an ended term must not reach the next term.
     if (this.#options.leadTerm() !== term) throw new MesoError('OUTCOME_UNKNOWN', 'this master leads no more');

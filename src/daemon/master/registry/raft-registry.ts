@@ -11,16 +11,16 @@ import { present } from '../../../base/assert.js';
 import type { Clock } from '../../../base/clock.js';
 import { MesoError } from '../../../base/error.js';
 import { isRejection } from '../../../base/rejection.js';
-import type { LeadershipPicture, MembersPicture } from '../../../raft/node/protocol.js';
+import type { LeadershipView, RaftMembersView } from '../../../raft/node/protocol.js';
 import type { RaftMember } from '../../../raft/node/raft-member.js';
 import { decodeProtobuf, encodeProtobuf } from '../../../wire/codec.js';
 import * as registry from '../../../wire/gen/mesoctl-registry.js';
 import * as mesos from '../../../wire/gen/mesos.js';
 import type { RegistryResult } from '../core/protocol.js';
-import { Lineage } from './lineage.js';
-import { LoggedRecords } from './logged-records.js';
-import { ProposalLane, type ProposalLaneOptions } from './proposal-lane.js';
-import { isLossOfOffice, type Registry, type RegistryLeadership } from './registry.js';
+import { ClusterLineage } from './lineage.js';
+import { ReplicatedRecords } from './logged-records.js';
+import { ProposalBatcher, type ProposalBatcherOptions } from './proposal-lane.js';
+import { isLeadershipLost, type Registry, type RegistryLeadership } from './registry.js';
 import { decodeRegistryState } from './registry-codec.js';
 
 export interface RaftRegistryOptions {
@@ -52,26 +52,26 @@ export type RegistryMember = Pick<
 >;
 
 export class RaftRegistry implements Registry {
-  readonly records = new LoggedRecords((operations) => this.propose(operations));
-  readonly lineage = new Lineage();
+  readonly records = new ReplicatedRecords((operations) => this.propose(operations));
+  readonly lineage = new ClusterLineage();
   readonly #options: RaftRegistryOptions;
   #parts: { readonly member: RegistryMember; readonly owner: RegistryOwner } | undefined;
-  readonly #lane: ProposalLane;
-  readonly #storeLane: ProposalLane;
+  readonly #batcher: ProposalBatcher;
+  readonly #storeBatcher: ProposalBatcher;
   /** The term that this master leads, or 0 if it is not the leader. */
   #leadTerm = 0;
-  #toldFollowing: RegistryLeadership | undefined;
+  #reportedLeadership: RegistryLeadership | undefined;
   #ensembleSize = 0;
 
   constructor(options: RaftRegistryOptions) {
     this.#options = options;
-    const lane: ProposalLaneOptions = {
+    const batcherOptions: ProposalBatcherOptions = {
       clock: options.clock,
       leadTerm: () => this.#leadTerm,
       propose: (data, features) => this.#attached.member.propose(data, features),
     };
-    this.#lane = new ProposalLane(lane);
-    this.#storeLane = new ProposalLane(lane);
+    this.#batcher = new ProposalBatcher(batcherOptions);
+    this.#storeBatcher = new ProposalBatcher(batcherOptions);
   }
 
   /** Connects the Raft member, which reports to `onPicture`, and the owner. Call it once, before any other method. */
@@ -84,31 +84,31 @@ export class RaftRegistry implements Registry {
     return this.#ensembleSize;
   }
 
-  onPicture(picture: LeadershipPicture): void {
-    this.#ensembleSize = picture.voters;
-    if (picture.role === 'leader') {
-      if (this.#leadTerm !== picture.term) this.#takeOffice(picture);
-      this.lineage.onPicture(picture);
+  onPicture(view: LeadershipView): void {
+    this.#ensembleSize = view.voters;
+    if (view.role === 'leader') {
+      if (this.#leadTerm !== view.term) this.#becomeLeader(view);
+      this.lineage.onLeadershipView(view);
       return;
     }
-    if (this.#leadTerm !== 0) this.#leaveOffice();
-    this.lineage.onPicture(picture);
-    this.#tellWhoLeads(picture);
+    if (this.#leadTerm !== 0) this.#stepDown();
+    this.lineage.onLeadershipView(view);
+    this.#reportLeader(view);
   }
 
   propose(operations: readonly registry.Operation[]): Promise<readonly RegistryResult[]> {
-    return this.#lane.propose(operations);
+    return this.#batcher.propose(operations);
   }
 
   proposeToStore(operations: readonly registry.Operation[]): Promise<readonly RegistryResult[]> {
-    return this.#storeLane.propose(operations);
+    return this.#storeBatcher.propose(operations);
   }
 
-  async askStore(question: registry.StoreQuestion): Promise<registry.StoreAnswer> {
-    const data = await this.#attached.member.query(encodeProtobuf(registry.StoreQuestion, question));
-    const answer = decodeProtobuf(registry.StoreAnswer, data);
-    if (isRejection(answer)) throw new MesoError('INTERNAL', `an answer of the store: ${answer.message}`);
-    return answer;
+  async askStore(request: registry.StoreQuestion): Promise<registry.StoreAnswer> {
+    const data = await this.#attached.member.query(encodeProtobuf(registry.StoreQuestion, request));
+    const response = decodeProtobuf(registry.StoreAnswer, data);
+    if (isRejection(response)) throw new MesoError('INTERNAL', `an answer of the store: ${response.message}`);
+    return response;
   }
 
   async readFormat(): Promise<{ readonly format: number; readonly hasStore: boolean }> {
@@ -120,7 +120,7 @@ export class RaftRegistry implements Registry {
     return this.#attached.member.readBarrier();
   }
 
-  members(): Promise<MembersPicture> {
+  members(): Promise<RaftMembersView> {
     return this.#attached.member.members();
   }
 
@@ -141,7 +141,7 @@ export class RaftRegistry implements Registry {
   }
 
   async close(): Promise<void> {
-    if (this.#leadTerm !== 0) this.#leaveOffice();
+    if (this.#leadTerm !== 0) this.#stepDown();
     await this.#parts?.member.close();
   }
 
@@ -149,22 +149,22 @@ export class RaftRegistry implements Registry {
     return present(this.#parts, 'a registry is attached first');
   }
 
-  #takeOffice(picture: LeadershipPicture): void {
+  #becomeLeader(view: LeadershipView): void {
     // This master was deposed and re-elected between two notifications, so the queued proposals belong to an old term.
-    if (this.#leadTerm !== 0) this.#leaveOffice();
-    this.#leadTerm = picture.term;
-    this.#toldFollowing = undefined;
-    this.#attached.owner.onLeadership({ kind: 'recovering', term: picture.term });
-    this.#recover(picture).catch((error: unknown) => {
+    if (this.#leadTerm !== 0) this.#stepDown();
+    this.#leadTerm = view.term;
+    this.#reportedLeadership = undefined;
+    this.#attached.owner.onLeadership({ kind: 'recovering', term: view.term });
+    this.#recover(view).catch((error: unknown) => {
       // A loss of leadership is reported by the next leadership update.
-      if (this.#leadTerm === picture.term && !isLossOfOffice(error)) this.#options.onFatal(error);
+      if (this.#leadTerm === view.term && !isLeadershipLost(error)) this.#options.onFatal(error);
     });
   }
 
   /** Commits this master's address so that the others can find it. The registry is then up to date and is read. */
-  async #recover({ term, clusterId }: LeadershipPicture): Promise<void> {
-    const [told] = await this.#lane.commit([{ set_master: { master_info: this.#attached.owner.masterInfo } }]);
-    if (told?.ok === false) throw new MesoError('REFUSED', `nobody would find this master: ${told.message}`);
+  async #recover({ term, clusterId }: LeadershipView): Promise<void> {
+    const [result] = await this.#batcher.commit([{ set_master: { master_info: this.#attached.owner.masterInfo } }]);
+    if (result?.ok === false) throw new MesoError('REFUSED', `nobody would find this master: ${result.message}`);
     const { state } = await this.#attached.member.readState();
     if (this.#leadTerm !== term) return;
     const read = decodeRegistryState(state);
@@ -177,19 +177,19 @@ export class RaftRegistry implements Registry {
     });
   }
 
-  #leaveOffice(): void {
+  #stepDown(): void {
     this.#leadTerm = 0;
-    this.#lane.leaveOffice();
-    this.#storeLane.leaveOffice();
+    this.#batcher.rejectQueued();
+    this.#storeBatcher.rejectQueued();
   }
 
-  #tellWhoLeads({ clusterId, leader, term, notice }: LeadershipPicture): void {
+  #reportLeader({ clusterId, leader, term, notice }: LeadershipView): void {
     const info =
       leader === undefined || notice?.term !== term ? undefined : decodeProtobuf(mesos.MasterInfo, notice.data);
     const leadership: RegistryLeadership =
       info === undefined || isRejection(info) ? { kind: 'none' } : { kind: 'following', term, leader: info, clusterId };
-    if (isSame(this.#toldFollowing, leadership)) return;
-    this.#toldFollowing = leadership;
+    if (isSame(this.#reportedLeadership, leadership)) return;
+    this.#reportedLeadership = leadership;
     this.#attached.owner.onLeadership(leadership);
   }
 }

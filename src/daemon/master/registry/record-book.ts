@@ -34,7 +34,7 @@ export interface RecordValue extends RecordKey {
   readonly value: Uint8Array | undefined;
 }
 
-export interface RecordBook {
+export interface RecordStore {
   /**
    * True until the first record is loaded. A secured cluster always has records, so there it means that the registry
    * has not been read.
@@ -52,8 +52,8 @@ export interface RecordBook {
   change(changes: readonly RecordValue[], expected?: readonly RecordValue[]): Promise<RegistryResult>;
 }
 
-/** The in-memory copy of the records behind a `RecordBook`. */
-export class RecordShelf implements Pick<RecordBook, 'isUnread' | 'get' | 'all' | 'onChange'> {
+/** The in-memory copy of the records behind a `RecordStore`. */
+export class RecordCache implements Pick<RecordStore, 'isUnread' | 'get' | 'all' | 'onChange'> {
   readonly #kinds = new Map<string, Map<string, Uint8Array>>();
   readonly #listeners = new Set<(changed: readonly RecordKey[]) => void>();
   #hasRead = false;
@@ -80,11 +80,11 @@ export class RecordShelf implements Pick<RecordBook, 'isUnread' | 'get' | 'all' 
     if (records.length > 0) this.#hasRead = true;
     const changed = isAll ? this.#without(records) : [];
     for (const { kind, id, value } of records) {
-      const kept = this.#of(kind);
-      const before = kept.get(id);
-      if (value === undefined) kept.delete(id);
-      else kept.set(id, value);
-      if (!areSame(before, value)) changed.push({ kind, id });
+      const stored = this.#of(kind);
+      const before = stored.get(id);
+      if (value === undefined) stored.delete(id);
+      else stored.set(id, value);
+      if (!areBytesEqual(before, value)) changed.push({ kind, id });
     }
     if (changed.length > 0) for (const listener of [...this.#listeners]) listener(changed);
   }
@@ -94,25 +94,25 @@ export class RecordShelf implements Pick<RecordBook, 'isUnread' | 'get' | 'all' 
     const staying = new Map<string, Set<string>>();
     for (const { kind, id } of records) staying.set(kind, (staying.get(kind) ?? new Set()).add(id));
     const gone: RecordKey[] = [];
-    for (const [kind, kept] of this.#kinds)
-      for (const id of kept.keys()) {
+    for (const [kind, stored] of this.#kinds)
+      for (const id of stored.keys()) {
         if (staying.get(kind)?.has(id) === true) continue;
-        kept.delete(id);
+        stored.delete(id);
         gone.push({ kind: kind as RecordKind, id });
       }
     return gone;
   }
 
   #of(kind: string): Map<string, Uint8Array> {
-    let kept = this.#kinds.get(kind);
-    if (kept === undefined) {
-      kept = new Map();
-      this.#kinds.set(kind, kept);
+    let stored = this.#kinds.get(kind);
+    if (stored === undefined) {
+      stored = new Map();
+      this.#kinds.set(kind, stored);
     }
-    return kept;
+    return stored;
   }
 }
 
-export function areSame(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
+export function areBytesEqual(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
   return a === undefined || b === undefined ? a === b : Buffer.compare(a, b) === 0;
 }

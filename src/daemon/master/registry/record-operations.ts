@@ -1,7 +1,7 @@
 /** Applies record changes, independently of the storage backend. */
 import type * as registry from '../../../wire/gen/mesoctl-registry.js';
 import type { RegistryResult } from '../core/protocol.js';
-import { areSame } from './record-book.js';
+import { areBytesEqual } from './record-book.js';
 import { OK, refuse } from './registry-result.js';
 
 /** Storage for records. Kinds are plain strings, because a member also stores those of later versions. */
@@ -16,7 +16,7 @@ export function changeRecords(
   table: RecordTable,
   { changes = [], expected = [] }: registry.ChangeRecords,
 ): RegistryResult {
-  const other = expected.find(({ kind, id, value }) => !areSame(table.get(kind, id), value));
+  const other = expected.find(({ kind, id, value }) => !areBytesEqual(table.get(kind, id), value));
   if (other !== undefined) return refuse(`The ${other.kind} ${other.id} has changed meanwhile`);
   for (const { kind, id, value } of changes) table.put(kind, id, value);
   return OK;

@@ -11,7 +11,7 @@ import { machineKey } from '../../../wire/machine-key.js';
 import type { RegistryResult, RegistryState } from '../core/protocol.js';
 import { withMinimumCapabilities } from './minimum-capabilities.js';
 import { OK } from './registry-result.js';
-import { type AgentTexts, columnsOf, StoredAgents } from './stored-agents.js';
+import { type EncodedAgents, columnsOf, StoredAgents } from './stored-agents.js';
 
 /** The entry format version, written to `Entry.version`. */
 export const ENTRY_VERSION = 1;
@@ -51,32 +51,32 @@ export function featuresNeeded(operations: readonly registry.Operation[]): numbe
 }
 
 /** The operations of one entry. Each is encoded once, to be measured and to be sent. */
-export interface Lot {
+export interface OperationBatch {
   readonly operations: registry.Operation[];
   readonly encoded: Uint8Array[];
 }
 
 /** Splits operations, in order, into batches that each fit into one entry. */
-export function splitOperations(operations: readonly registry.Operation[]): readonly Lot[] {
-  const lots: Lot[] = [];
-  let lot: Lot | undefined;
+export function splitOperations(operations: readonly registry.Operation[]): readonly OperationBatch[] {
+  const batches: OperationBatch[] = [];
+  let batch: OperationBatch | undefined;
   let bytes = 0;
   for (const operation of operations) {
     const encoded = encodeProtobuf(registry.Operation, operation);
-    if (lot === undefined || lot.encoded.length >= MAX_ENTRY_OPERATIONS || bytes + encoded.length > MAX_ENTRY_BYTES) {
-      lot = { operations: [], encoded: [] };
-      lots.push(lot);
+    if (batch === undefined || batch.encoded.length >= MAX_ENTRY_OPERATIONS || bytes + encoded.length > MAX_ENTRY_BYTES) {
+      batch = { operations: [], encoded: [] };
+      batches.push(batch);
       bytes = 0;
     }
-    lot.operations.push(operation);
-    lot.encoded.push(encoded);
+    batch.operations.push(operation);
+    batch.encoded.push(encoded);
     bytes += encoded.length;
   }
-  return lots;
+  return batches;
 }
 
 /** Encodes a batch as a log entry, stamped with the leader's clock. */
-export function encodeEntry({ encoded }: Lot, stampedAtUnixMs: number): Uint8Array {
+export function encodeEntry({ encoded }: OperationBatch, stampedAtUnixMs: number): Uint8Array {
   return encodeProtobuf(registry.EncodedEntry, {
     version: ENTRY_VERSION,
     stamped_at_ms: Math.round(stampedAtUnixMs),
@@ -105,7 +105,7 @@ export function decodeResults(bytes: Uint8Array): readonly RegistryResult[] {
 }
 
 export function encodeStoredState(
-  agents: AgentTexts,
+  agents: EncodedAgents,
   rest: Omit<RegistryState, 'agents' | 'minimumCapabilities'>,
 ): Uint8Array {
   return encodeProtobuf(registry.State, {

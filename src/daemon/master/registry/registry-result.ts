@@ -5,14 +5,14 @@ import type { RegistryResult } from '../core/protocol.js';
 
 export const OK: RegistryResult = { ok: true };
 
-export type Refusal = Extract<RegistryResult, { readonly ok: false }>;
+export type FailedRegistryResult = Extract<RegistryResult, { readonly ok: false }>;
 
-export function refuse(message: string): Refusal {
+export function refuse(message: string): FailedRegistryResult {
   return { ok: false, message };
 }
 
 /** Converts a failed operation to a `forbidden` or `conflict` rejection for the client. */
-export function rejectionOf({ isForbidden, message }: Refusal): Rejection {
+export function rejectionOf({ isForbidden, message }: FailedRegistryResult): Rejection {
   return reject(isForbidden === true ? 'forbidden' : 'conflict', message);
 }
 

@@ -7,7 +7,7 @@ import type { Database } from 'better-sqlite3';
 import { MesoError } from '../../../base/error.js';
 import { isRejection } from '../../../base/rejection.js';
 import { formatOf } from '../../../raft/sqlite/log-database.js';
-import { corrupt, newer } from '../../../raft/sqlite/log-error.js';
+import { corrupt, newerFormatError } from '../../../raft/sqlite/log-error.js';
 import type { StateMachine, StateMachineOptions } from '../../../raft/sqlite/protocol.js';
 import { decodeProtobuf, encodeProtobuf } from '../../../wire/codec.js';
 import * as registry from '../../../wire/gen/mesoctl-registry.js';
@@ -44,9 +44,9 @@ export class RegistryStateMachine implements StateMachine {
   apply({ index, data }: { readonly index: number; readonly data: Uint8Array }): Uint8Array {
     const entry = decodeProtobuf(registry.Entry, data);
     if (isRejection(entry)) throw corrupt(this.#file, `entry ${index} of its log: ${entry.message}`);
-    if (entry.version > ENTRY_VERSION) throw newer(this.#file, entry.version, ENTRY_VERSION);
+    if (entry.version > ENTRY_VERSION) throw newerFormatError(this.#file, entry.version, ENTRY_VERSION);
     const operations = entry.operations ?? [];
-    if (!operations.every(isKnownOperation)) throw newer(this.#file, REGISTRY_FEATURES + 1, REGISTRY_FEATURES);
+    if (!operations.every(isKnownOperation)) throw newerFormatError(this.#file, REGISTRY_FEATURES + 1, REGISTRY_FEATURES);
     this.#isNoticeWritten ||= operations.some(({ set_master: master }) => master !== undefined);
     return encodeResults(operations.map((operation) => applyOperation(this.#tables, operation)));
   }

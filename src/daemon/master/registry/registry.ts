@@ -3,11 +3,11 @@
  * `propose` resolves, and results are delivered in proposal order.
  */
 import { MesoError } from '../../../base/error.js';
-import type { MembersPicture } from '../../../raft/node/protocol.js';
+import type { RaftMembersView } from '../../../raft/node/protocol.js';
 import type * as registry from '../../../wire/gen/mesoctl-registry.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { RegistryResult, RegistryState } from '../core/protocol.js';
-import type { RecordBook } from './record-book.js';
+import type { RecordStore } from './record-book.js';
 
 export type RegistryLeadership =
   /** There is no leader, or its address is not known yet. */
@@ -30,7 +30,7 @@ export type RegistryLeadership =
 
 export interface Registry {
   /** The records, which every master loads before it serves; see record-book.ts. */
-  readonly records: RecordBook;
+  readonly records: RecordStore;
   /**
    * Commits operations. Concurrent proposals share a log entry. After a loss of leadership, rejects with NOT_LEADER
    * (not applied) or OUTCOME_UNKNOWN (possibly applied). Any other error is fatal.
@@ -44,7 +44,7 @@ export interface Registry {
    * Queries the locally applied store, which is linearizable after a read barrier. Rejects with TIMEOUT, or at
    * shutdown.
    */
-  askStore(question: registry.StoreQuestion): Promise<registry.StoreAnswer>;
+  askStore(query: registry.StoreQuestion): Promise<registry.StoreAnswer>;
   /**
    * Resolves once this master has applied every write acknowledged before the call, which makes later reads
    * linearizable. Rejects with NOT_LEADER or TIMEOUT.
@@ -52,7 +52,7 @@ export interface Registry {
   readBarrier(): Promise<void>;
   /** Returns the local database's format version and whether the store has data. Rejects like `askStore`. */
   readFormat(): Promise<{ readonly format: number; readonly hasStore: boolean }>;
-  members(): Promise<MembersPicture>;
+  members(): Promise<RaftMembersView>;
   /**
    * Adds the master with the Raft HOST:PORT `address`, and resolves once it is a voter. Rejects with NOT_LEADER,
    * BAD_INPUT, REFUSED or TIMEOUT.
@@ -66,6 +66,6 @@ export interface Registry {
 }
 
 /** Returns whether a proposal or read failed only because leadership was lost, which is not fatal. */
-export function isLossOfOffice(error: unknown): boolean {
+export function isLeadershipLost(error: unknown): boolean {
   return error instanceof MesoError && (error.code === 'NOT_LEADER' || error.code === 'OUTCOME_UNKNOWN');
 }

@@ -29,8 +29,8 @@ export function entryCrc(namespace: string, key: string, revision: number, value
 }
 
 /** Checksum over all columns of a row in `store_namespaces` or `store_revision`. */
-export function factsCrc(...facts: readonly (string | number)[]): number {
-  return crc32(facts.join('/'));
+export function columnsCrc(...columns: readonly (string | number)[]): number {
+  return crc32(columns.join('/'));
 }
 
 /** Checksum of a row that consists of a key and an encoded message. */

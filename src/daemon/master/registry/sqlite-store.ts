@@ -10,7 +10,7 @@ import { decodeProtobuf, encodeProtobuf } from '../../../wire/codec.js';
 import type * as registry from '../../../wire/gen/mesoctl-registry.js';
 import * as store from '../../../wire/gen/mesoctl-store.js';
 import { FORMAT_WITH_DOCUMENTS } from './registry-schema.js';
-import { entryCrc, factsCrc, keyedCrc } from './row-checksums.js';
+import { entryCrc, columnsCrc, keyedCrc } from './row-checksums.js';
 import type { StoredNamespace, StoreTables } from './store-operations.js';
 
 interface EntryRow {
@@ -54,12 +54,12 @@ export class SqliteStore implements StoreTables {
 
   revision(): number {
     const row = this.#statements?.revision.get();
-    if (row !== undefined && factsCrc(row.revision) !== row.crc) throw this.#corrupt('the revision of the store');
+    if (row !== undefined && columnsCrc(row.revision) !== row.crc) throw this.#corrupt('the revision of the store');
     return row?.revision ?? 0;
   }
 
   putRevision(revision: number): void {
-    this.#writable().putRevision.run(revision, factsCrc(revision));
+    this.#writable().putRevision.run(revision, columnsCrc(revision));
   }
 
   namespace(name: string): StoredNamespace | undefined {
@@ -73,7 +73,7 @@ export class SqliteStore implements StoreTables {
       return;
     }
     const { bytes, keys, leases, owner } = namespace;
-    this.#writable().putNamespace.run(name, owner, keys, bytes, leases, factsCrc(name, owner, keys, bytes, leases));
+    this.#writable().putNamespace.run(name, owner, keys, bytes, leases, columnsCrc(name, owner, keys, bytes, leases));
   }
 
   totals(): typeof NO_TOTALS {
@@ -118,12 +118,12 @@ export class SqliteStore implements StoreTables {
   }
 
   /** Returns one page of the requested entries. */
-  read(question: store.Read): store.Entries {
-    const { keys_only: keysOnly = false, limit = MAX_PAGE_ENTRIES } = question;
+  read(query: store.Read): store.Entries {
+    const { keys_only: keysOnly = false, limit = MAX_PAGE_ENTRIES } = query;
     const entries: store.Entry[] = [];
     let bytes = 0;
     let more = false;
-    for (const row of this.#rowsOf(question)) {
+    for (const row of this.#rowsOf(query)) {
       more = entries.length >= limit || bytes >= PAGE_BYTES;
       if (more) break;
       const { key, revision, value } = this.#verified(row);
@@ -187,7 +187,7 @@ export class SqliteStore implements StoreTables {
   }
 
   #verifiedNamespace({ bytes, crc, keys, leases, name, owner }: NamespaceRow): StoredNamespace {
-    if (factsCrc(name, owner, keys, bytes, leases) !== crc) throw this.#corrupt(`the namespace ${name} of the store`);
+    if (columnsCrc(name, owner, keys, bytes, leases) !== crc) throw this.#corrupt(`the namespace ${name} of the store`);
     return { owner, keys, bytes, leases };
   }
 

@@ -14,7 +14,7 @@ import type { RegistryTable, RegistryTables, TimeTable } from './registry-tables
 import { disconnectedCrc, keyedCrc, timeCrc, weightCrc } from './row-checksums.js';
 import { SqliteRecords } from './sqlite-records.js';
 import { SqliteStore } from './sqlite-store.js';
-import { type AgentTexts, textOf } from './stored-agents.js';
+import { type EncodedAgents, textOf } from './stored-agents.js';
 
 const TABLES: readonly RegistryTable[] = [
   'agents',
@@ -82,12 +82,12 @@ export class SqliteRegistryTables implements RegistryTables {
    * The encoded agents in row order. Every master caches them, because reading 100,000 rows would delay a new leader by
    * a second.
    */
-  get agents(): AgentTexts {
+  get agents(): EncodedAgents {
     return this.#agents ?? this.readAgents();
   }
 
   /** Loads the agents from the table into the cache, verifying their checksums. */
-  readAgents(): AgentTexts {
+  readAgents(): EncodedAgents {
     const agents = new Map<string, string>();
     for (const { id, message } of this.#keyed('SELECT id, info AS message, crc FROM agents ORDER BY rowid', 'agents'))
       agents.set(id, message?.toString('latin1') ?? '');

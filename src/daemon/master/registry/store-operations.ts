@@ -8,7 +8,7 @@
 import type * as registry from '../../../wire/gen/mesoctl-registry.js';
 import type * as store from '../../../wire/gen/mesoctl-store.js';
 import type { RegistryResult } from '../core/protocol.js';
-import { OK, type Refusal, refuse } from './registry-result.js';
+import { OK, type FailedRegistryResult, refuse } from './registry-result.js';
 
 export interface StoredNamespace {
   /** The owning principal. Empty if the writer was anonymous. */
@@ -43,18 +43,18 @@ const MIB = 1024 * 1024;
 export function writeStore(tables: StoreTables, operation: registry.WriteStore): RegistryResult {
   const { namespace: name, changes = [], lease, limits, writer } = operation;
   const before = owned(tables, name, writer);
-  if (before === undefined) return refuseOthers(name);
+  if (before === undefined) return rejectNotOwner(name);
   if (lease !== undefined && !isHeld(tables, lease))
     return refuse(`The lease ${lease.namespace}/${lease.name} has gone to somebody else`);
   let { bytes, keys } = before;
   for (const { key, value, if_revision: expected } of changes) {
     const found = tables.find(name, key);
-    if (expected !== undefined && Number(expected) !== (found?.revision ?? 0)) return refuseOther(key, found?.revision);
+    if (expected !== undefined && Number(expected) !== (found?.revision ?? 0)) return rejectRevisionMismatch(key, found?.revision);
     bytes += (value === undefined ? 0 : sizeOf(key, value)) - (found?.bytes ?? 0);
     keys += (value === undefined ? 0 : 1) - (found === undefined ? 0 : 1);
   }
   const after = { ...before, bytes, keys };
-  const full = whatIsFull(tables, name, { before, after, limits });
+  const full = checkLimits(tables, name, { before, after, limits });
   if (full !== undefined) return refuse(full);
   const revision = nextRevision(tables);
   for (const { key, value } of changes) tables.put(name, key, value, revision);
@@ -66,11 +66,11 @@ export function writeStore(tables: StoreTables, operation: registry.WriteStore):
 export function takeLease(tables: StoreTables, operation: registry.TakeLease): RegistryResult {
   const { holder, instead_of: insteadOf, limits, name, namespace, ttl_ms, value, writer } = operation;
   const before = owned(tables, namespace, writer);
-  if (before === undefined) return refuseOthers(namespace);
+  if (before === undefined) return rejectNotOwner(namespace);
   const last = tables.lease(namespace, name);
   if ((last?.token ?? 0) !== insteadOf) return refuse(`The lease ${namespace}/${name} has gone to somebody else`);
   const after = { ...before, leases: before.leases + (last === undefined ? 1 : 0) };
-  const full = whatIsFull(tables, namespace, { before, after, limits });
+  const full = checkLimits(tables, namespace, { before, after, limits });
   if (full !== undefined) return refuse(full);
   const revision = nextRevision(tables);
   tables.putLease(namespace, name, { holder, value, ttl_ms, token: revision });
@@ -81,7 +81,7 @@ export function takeLease(tables: StoreTables, operation: registry.TakeLease): R
 export function endLease(tables: StoreTables, { lease, writer }: registry.EndLease): RegistryResult {
   const { name, namespace } = lease;
   const before = owned(tables, namespace, writer);
-  if (before === undefined) return refuseOthers(namespace);
+  if (before === undefined) return rejectNotOwner(namespace);
   if (!isHeld(tables, lease)) return OK;
   tables.putLease(namespace, name, undefined);
   putNamespace(tables, namespace, { ...before, leases: before.leases - 1 });
@@ -89,7 +89,7 @@ export function endLease(tables: StoreTables, { lease, writer }: registry.EndLea
 }
 
 /** Returns whether the caller may read and write a namespace. `owner` is undefined if the namespace does not exist. */
-export function mayUse(owner: string | undefined, { may_all: mayAll, principal = '' }: registry.StoreWriter): boolean {
+export function mayUseNamespace(owner: string | undefined, { may_all: mayAll, principal = '' }: registry.StoreWriter): boolean {
   return mayAll === true || owner === undefined || owner === '' || owner === principal;
 }
 
@@ -105,16 +105,16 @@ export function sizeOf(key: string, value: Uint8Array): number {
 function owned(tables: StoreTables, name: string, writer: registry.StoreWriter): StoredNamespace | undefined {
   const { may_all: mayAll = false, principal = '' } = writer;
   const found = tables.namespace(name);
-  if (!mayUse(found?.owner, writer)) return undefined;
+  if (!mayUseNamespace(found?.owner, writer)) return undefined;
   if (found === undefined) return { owner: principal, ...NEW };
   return found.owner === '' && !mayAll ? { ...found, owner: principal } : found;
 }
 
-export function refuseOthers(namespace: string): Refusal {
+export function rejectNotOwner(namespace: string): FailedRegistryResult {
   return { ok: false, isForbidden: true, message: `The namespace ${namespace} belongs to somebody else` };
 }
 
-function refuseOther(key: string, revision: number | undefined): RegistryResult {
+function rejectRevisionMismatch(key: string, revision: number | undefined): RegistryResult {
   return refuse(
     revision === undefined ? `There is no key ${key} any more` : `The key ${key} has the revision ${revision}`,
   );
@@ -125,7 +125,7 @@ function isHeld(tables: StoreTables, { name, namespace, token }: registry.LeaseK
 }
 
 /** Returns an error message if the change exceeds a limit. Only growth is checked, so freeing space always works. */
-function whatIsFull(
+function checkLimits(
   tables: StoreTables,
   name: string,
   {

@@ -13,25 +13,25 @@ import * as mesos from '../../../wire/gen/mesos.js';
 type Columns = Pick<registry.State, 'agent_ids' | 'agent_sizes' | 'agents'>;
 
 /** Agents per chunk. A chunk is built as one string, and string length is limited. */
-export const AGENTS_PER_PIECE = 4_096;
+export const AGENTS_PER_CHUNK = 4_096;
 
 /** Each agent's encoded AgentInfo as a latin1 string. A Buffer per agent would take twice the memory. */
-export type AgentTexts = ReadonlyMap<string, string>;
+export type EncodedAgents = ReadonlyMap<string, string>;
 
 export function textOf(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
 }
 
-export function columnsOf(agents: AgentTexts): Columns {
+export function columnsOf(agents: EncodedAgents): Columns {
   const texts = [...agents.values()];
-  const pieces: Uint8Array[] = [];
-  for (let from = 0; from < texts.length; from += AGENTS_PER_PIECE)
-    pieces.push(Buffer.from(texts.slice(from, from + AGENTS_PER_PIECE).join(''), 'latin1'));
-  return { agents: pieces, agent_ids: [...agents.keys()], agent_sizes: texts.map(({ length }) => length) };
+  const chunks: Uint8Array[] = [];
+  for (let from = 0; from < texts.length; from += AGENTS_PER_CHUNK)
+    chunks.push(Buffer.from(texts.slice(from, from + AGENTS_PER_CHUNK).join(''), 'latin1'));
+  return { agents: chunks, agent_ids: [...agents.keys()], agent_sizes: texts.map(({ length }) => length) };
 }
 
 export class StoredAgents extends MapView<mesos.AgentInfo> {
-  readonly #pieces: readonly Uint8Array[];
+  readonly #chunks: readonly Uint8Array[];
   readonly #sizes: readonly number[];
   /** Each agent's byte offset within its chunk. */
   readonly #starts: Uint32Array;
@@ -40,14 +40,14 @@ export class StoredAgents extends MapView<mesos.AgentInfo> {
    */
   readonly #agents = new Map<string, number | mesos.AgentInfo>();
 
-  constructor({ agent_ids: ids = [], agent_sizes: sizes = [], agents: pieces = [] }: Columns) {
+  constructor({ agent_ids: ids = [], agent_sizes: sizes = [], agents: chunks = [] }: Columns) {
     super();
-    this.#pieces = pieces;
+    this.#chunks = chunks;
     this.#sizes = sizes;
     this.#starts = new Uint32Array(ids.length);
     let start = 0;
     ids.forEach((id, number) => {
-      if (number % AGENTS_PER_PIECE === 0) start = 0;
+      if (number % AGENTS_PER_CHUNK === 0) start = 0;
       this.#agents.set(id, number);
       this.#starts[number] = start;
       start += sizes[number] ?? 0;
@@ -70,9 +70,9 @@ export class StoredAgents extends MapView<mesos.AgentInfo> {
   get(agentId: string): mesos.AgentInfo | undefined {
     const known = this.#agents.get(agentId);
     if (typeof known !== 'number') return known;
-    const piece = present(this.#pieces[Math.floor(known / AGENTS_PER_PIECE)], 'every agent is in a piece');
+    const chunk = present(this.#chunks[Math.floor(known / AGENTS_PER_CHUNK)], 'every agent is in a piece');
     const start = this.#starts[known] ?? 0;
-    const info = decodeProtobuf(mesos.AgentInfo, piece.subarray(start, start + (this.#sizes[known] ?? 0)));
+    const info = decodeProtobuf(mesos.AgentInfo, chunk.subarray(start, start + (this.#sizes[known] ?? 0)));
     if (isRejection(info))
       throw new MesoError('WORK_DIR_CORRUPT', `agent ${agentId} of the registry cannot be read: ${info.message}`);
     this.#agents.set(agentId, info);

@@ -18,18 +18,18 @@ import type * as registry from '../../../wire/gen/mesoctl-registry.js';
 import type * as store from '../../../wire/gen/mesoctl-store.js';
 import { type LeaseKey, MAX_TTL_MS } from '../../../wire/validation/store-call.js';
 import type { RegistryResult } from '../core/protocol.js';
-import { Turns } from '../core/step/turns.js';
+import { KeyedQueue } from '../core/step/turns.js';
 import type { Registry } from '../registry/registry.js';
 import { rejectionOf } from '../registry/registry-result.js';
-import { mayUse, refuseOthers } from '../registry/store-operations.js';
+import { mayUseNamespace, rejectNotOwner } from '../registry/store-operations.js';
 
-export interface LeaseDeskOptions {
+export interface LeaseManagerOptions {
   readonly clock: Clock;
   readonly registry: Pick<Registry, 'proposeToStore' | 'askStore' | 'readBarrier'>;
   readonly limits: registry.StoreLimits;
 }
 
-interface Known {
+interface LeaseState {
   /** Start of the TTL in monotonic ms: the latest time at which the lease may have been acquired or renewed. */
   readonly sinceMs: number;
   /** The current token. 0 if the lease is free, and undefined if it must be read from the registry. */
@@ -41,16 +41,16 @@ interface Known {
 /** The identity for the master's own writes. */
 const OWN: registry.StoreWriter = { may_all: true };
 
-export class LeaseDesk {
-  readonly #options: LeaseDeskOptions;
-  readonly #turns = new Turns();
+export class LeaseManager {
+  readonly #options: LeaseManagerOptions;
+  readonly #queue = new KeyedQueue();
   readonly #electedMs: number;
   /** The leases requested during this term, by namespace and name. */
-  readonly #known = new Map<string, Known>();
+  readonly #known = new Map<string, LeaseState>();
   #isClosed = false;
 
   /** Create an instance when this master becomes the leader. */
-  constructor(options: LeaseDeskOptions) {
+  constructor(options: LeaseManagerOptions) {
     this.#options = options;
     this.#electedMs = this.#nowMs;
   }
@@ -62,9 +62,9 @@ export class LeaseDesk {
 
   /** Acquires a lease, or renews it if the request has a token. */
   take(take: store.TakeLease, writer: registry.StoreWriter): Promise<store.Lease | Rejection> {
-    return this.#inTurn(take, async () => {
+    return this.#serialized(take, async () => {
       await this.#options.registry.readBarrier();
-      this.#checkOffice();
+      this.#assertLeading();
       return take.token === undefined ? this.#take(take, writer) : this.#renew(take, Number(take.token), writer);
     });
   }
@@ -74,20 +74,20 @@ export class LeaseDesk {
     writer: registry.StoreWriter,
   ): Promise<Rejection | undefined> {
     const lease = { namespace, name, token: Number(token) };
-    return this.#inTurn(lease, () => this.#end(lease, writer));
+    return this.#serialized(lease, () => this.#end(lease, writer));
   }
 
   /** Returns the lease, or undefined if it is free or expired. */
   async find(get: store.GetLease): Promise<store.Lease | undefined> {
     const { lease } = await this.#options.registry.askStore({ lease: get });
-    return lease === undefined || this.#isOver(get, lease) ? undefined : lease;
+    return lease === undefined || this.#isExpired(get, lease) ? undefined : lease;
   }
 
   /** Returns whether the token is still the lease's current one. Synchronous if the token is cached. */
   isCurrent(lease: LeaseKey): boolean | Promise<boolean | Rejection> {
     const token = this.#known.get(idOf(lease))?.token;
     if (token !== undefined) return token === lease.token;
-    return this.#inTurn(lease, async () => {
+    return this.#serialized(lease, async () => {
       const { name, namespace } = lease;
       const answer = await this.#options.registry.askStore({ lease: { namespace, name } });
       const newest = Number(answer.lease?.token ?? 0);
@@ -99,15 +99,15 @@ export class LeaseDesk {
   /**
    * Deletes expired leases, which followers would still report and which count against the limit. Called periodically.
    */
-  async endOld(): Promise<void> {
+  async deleteExpired(): Promise<void> {
     // Drop cache entries that are older than any possible TTL.
     for (const [id, { sinceMs }] of this.#known) if (this.#nowMs - sinceMs >= MAX_TTL_MS) this.#known.delete(id);
     const { leases = [] } = await this.#options.registry.askStore({ all_leases: true });
     for (const { lease, ttl_ms } of leases) {
       const key = { ...lease, token: Number(lease.token) };
       // Check again in the lease's queue, because it may have been renewed.
-      if (this.#isOver(key, { ttl_ms }))
-        await this.#inTurn(key, async () => (this.#isOver(key, { ttl_ms }) ? this.#end(key, OWN) : undefined));
+      if (this.#isExpired(key, { ttl_ms }))
+        await this.#serialized(key, async () => (this.#isExpired(key, { ttl_ms }) ? this.#end(key, OWN) : undefined));
     }
   }
 
@@ -117,7 +117,7 @@ export class LeaseDesk {
       this.#note(key, held);
       return held.lease;
     }
-    const lease = await this.#look(key, writer);
+    const lease = await this.#read(key, writer);
     if (isRejection(lease)) return lease;
     if (lease === undefined) return reject('conflict', `Nobody has the lease ${idOf(key)}`);
     if (lease.token !== token) return taken(key, lease);
@@ -127,9 +127,9 @@ export class LeaseDesk {
 
   async #take(take: store.TakeLease, writer: registry.StoreWriter): Promise<store.Lease | Rejection> {
     const { holder = '', name, namespace, ttl_ms = 0, value } = take;
-    const last = await this.#look(take, writer);
+    const last = await this.#read(take, writer);
     if (isRejection(last)) return last;
-    if (last !== undefined && last.holder !== holder && !this.#isOver(take, last)) return taken(take, last);
+    if (last !== undefined && last.holder !== holder && !this.#isExpired(take, last)) return taken(take, last);
     const { limits } = this.#options;
     const wanted = { namespace, name, holder, value, ttl_ms, instead_of: last?.token ?? 0, writer, limits };
     const result = await this.#propose(take, { take_lease: wanted });
@@ -148,18 +148,18 @@ export class LeaseDesk {
   }
 
   /** Reads a lease from the registry and checks namespace access. Resolves to undefined if it is free. */
-  async #look(
+  async #read(
     { name, namespace }: store.GetLease,
     writer: registry.StoreWriter,
   ): Promise<store.Lease | Rejection | undefined> {
     const { lease, owner } = await this.#options.registry.askStore({ lease: { namespace, name } });
-    this.#checkOffice();
-    return mayUse(owner, writer) ? lease : rejectionOf(refuseOthers(namespace));
+    this.#assertLeading();
+    return mayUseNamespace(owner, writer) ? lease : rejectionOf(rejectNotOwner(namespace));
   }
 
   /** Proposes a lease operation. If this throws, the operation may still take effect, so the TTL is restarted. */
   async #propose(key: store.GetLease, operation: registry.Operation): Promise<RegistryResult> {
-    this.#checkOffice();
+    this.#assertLeading();
     try {
       const [result] = await this.#options.registry.proposeToStore([operation]);
       return present(result, 'each operation has a result');
@@ -169,11 +169,11 @@ export class LeaseDesk {
     }
   }
 
-  #note(key: store.GetLease, held: NonNullable<Known['held']>): void {
+  #note(key: store.GetLease, held: NonNullable<LeaseState['held']>): void {
     this.#known.set(idOf(key), { sinceMs: this.#nowMs, token: Number(held.lease.token), held });
   }
 
-  #isOver(key: store.GetLease, { ttl_ms }: Pick<store.Lease, 'ttl_ms'>): boolean {
+  #isExpired(key: store.GetLease, { ttl_ms }: Pick<store.Lease, 'ttl_ms'>): boolean {
     return this.#nowMs >= this.#sinceMs(key) + ttl_ms;
   }
 
@@ -181,15 +181,15 @@ export class LeaseDesk {
     return this.#known.get(idOf(key))?.sinceMs ?? this.#electedMs;
   }
 
-  #checkOffice(): void {
+  #assertLeading(): void {
     if (this.#isClosed) throw new MesoError('NOT_LEADER', 'the leader changed meanwhile: ask again');
   }
 
-  #inTurn<T>(key: store.GetLease, work: () => Promise<T>): Promise<T | Rejection> {
+  #serialized<T>(key: store.GetLease, work: () => Promise<T>): Promise<T | Rejection> {
     const id = idOf(key);
-    if (this.#turns.isFull(id)) return Promise.resolve(reject('too-many', `Too many want the lease ${id} at once`));
+    if (this.#queue.isFull(id)) return Promise.resolve(reject('too-many', `Too many want the lease ${id} at once`));
     return new Promise((resolve, reject) => {
-      this.#turns.take(id, (done) => void work().then(resolve, reject).finally(done));
+      this.#queue.take(id, (done) => void work().then(resolve, reject).finally(done));
     });
   }
 

@@ -11,7 +11,7 @@ interface Page {
   readonly revision: number;
 }
 
-export class SnapshotCut {
+export class SnapshotMerger {
   /** The pages in key order. They are collapsed once changes are newer than all of them. */
   #pages: Page[] = [];
   /** Changes received during a page read, which may or may not include them. Undefined between reads. */
@@ -28,7 +28,7 @@ export class SnapshotCut {
     this.#pages.push({ to: last && Buffer.from(last.key), revision: Number(revision) });
     const held = this.#held ?? [];
     this.#held = undefined;
-    return held.filter((entry) => this.#isNews(entry) === true);
+    return held.filter((entry) => this.#isNewer(entry) === true);
   }
 
   /** Returns the changed entries to send now. */
@@ -38,18 +38,18 @@ export class SnapshotCut {
       this.#pages = [{ to: undefined, revision: newest.revision }];
       return entries;
     }
-    const news: store.Entry[] = [];
+    const updates: store.Entry[] = [];
     for (const entry of entries) {
-      const isNews = this.#isNews(entry);
+      const isNewer = this.#isNewer(entry);
       // If no read is in progress, drop the change: a later page will include it.
-      if (isNews === undefined) this.#held?.push(entry);
-      else if (isNews) news.push(entry);
+      if (isNewer === undefined) this.#held?.push(entry);
+      else if (isNewer) updates.push(entry);
     }
-    return news;
+    return updates;
   }
 
   /** Returns whether the entry is newer than the page that covers its key, or undefined if no page covers it yet. */
-  #isNews({ key, revision }: store.Entry): boolean | undefined {
+  #isNewer({ key, revision }: store.Entry): boolean | undefined {
     const bytes = Buffer.from(key);
     const page = this.#pages.find(({ to }) => to === undefined || Buffer.compare(bytes, to) <= 0);
     return page && Number(revision) > page.revision;

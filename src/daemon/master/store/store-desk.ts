@@ -14,34 +14,34 @@ import type * as store from '../../../wire/gen/mesoctl-store.js';
 import { type LeaseKey, parseLease, SERVICES_NAMESPACE } from '../../../wire/validation/store-call.js';
 import type { Registry } from '../registry/registry.js';
 import { rejectionOf } from '../registry/registry-result.js';
-import { mayUse, refuseOthers } from '../registry/store-operations.js';
-import { LeaseDesk } from './lease-desk.js';
+import { mayUseNamespace, rejectNotOwner } from '../registry/store-operations.js';
+import { LeaseManager } from './lease-desk.js';
 import { capacityOf, MAX_READS, withOverdraft } from './limits.js';
 import { StoreWatches, type WatchRequest } from './store-watches.js';
-import { WriteRates } from './write-rates.js';
+import { WriteRateLimiter } from './write-rates.js';
 
-export interface StoreDeskOptions {
+export interface StoreServiceOptions {
   readonly clock: Clock;
   readonly registry: Pick<Registry, 'proposeToStore' | 'askStore' | 'readBarrier'>;
   readonly limits: registry.StoreLimits;
 }
 
 interface Term {
-  readonly leases: LeaseDesk;
+  readonly leases: LeaseManager;
   readonly watches: StoreWatches;
 }
 
 /** Interval between sweeps for expired leases, in ms. */
 const SWEEP_MS = 60_000;
 
-export class StoreDesk {
-  readonly #options: StoreDeskOptions;
-  readonly #rates = new WriteRates();
+export class StoreService {
+  readonly #options: StoreServiceOptions;
+  readonly #rates = new WriteRateLimiter();
   #term: Term | undefined;
   #sweep: NodeJS.Timeout | undefined;
   #reads = 0;
 
-  constructor(options: StoreDeskOptions) {
+  constructor(options: StoreServiceOptions) {
     this.#options = options;
   }
 
@@ -50,10 +50,10 @@ export class StoreDesk {
     this.#term?.watches.endAll();
     this.#term?.leases.close();
     clearInterval(this.#sweep);
-    this.#term = isLeading ? { leases: new LeaseDesk(this.#options), watches: new StoreWatches() } : undefined;
+    this.#term = isLeading ? { leases: new LeaseManager(this.#options), watches: new StoreWatches() } : undefined;
     const leases = this.#term?.leases;
     // A failed sweep is retried at the next interval.
-    if (leases !== undefined) this.#sweep = setInterval(() => void leases.endOld().catch(() => undefined), SWEEP_MS);
+    if (leases !== undefined) this.#sweep = setInterval(() => void leases.deleteExpired().catch(() => undefined), SWEEP_MS);
   }
 
   /** Reads one page, linearizably. Rejects if the read barrier fails. */
@@ -88,12 +88,12 @@ export class StoreDesk {
       limits: namespace === SERVICES_NAMESPACE && lease !== undefined ? withOverdraft(limits) : limits,
     };
     const term = this.#term;
-    const told = registry.proposeToStore([{ write_store: operation }]).catch((error: unknown) => {
+    const proposal = registry.proposeToStore([{ write_store: operation }]).catch((error: unknown) => {
       // The write may still take effect unnoticed, so make all watchers resynchronize.
       term?.watches.endAll();
       throw error;
     });
-    const result = present((await told)[0], 'each operation has a result');
+    const result = present((await proposal)[0], 'each operation has a result');
     if (!result.ok) return rejectionOf(result);
     const revision = present(result.revision, 'a write has a revision');
     term?.watches.tell(
@@ -140,13 +140,13 @@ export class StoreDesk {
     return this.#leading.leases.isCurrent(lease);
   }
 
-  cutWatches(counts: (reader: Caller) => boolean): void {
-    this.#term?.watches.cutOthers(counts);
+  closeRevokedWatches(isValid: (reader: Caller) => boolean): void {
+    this.#term?.watches.closeRevoked(isValid);
   }
 
   async #page(read: store.Read, writer: registry.StoreWriter): Promise<store.Entries | Rejection> {
     const { entries, owner } = await this.#options.registry.askStore({ read });
-    if (!mayUse(owner, writer)) return rejectionOf(refuseOthers(read.namespace));
+    if (!mayUseNamespace(owner, writer)) return rejectionOf(rejectNotOwner(read.namespace));
     return present(entries, 'who asks for entries gets them');
   }
 

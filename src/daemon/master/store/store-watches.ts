@@ -10,7 +10,7 @@ import * as store from '../../../wire/gen/mesoctl-store.js';
 import { CONTENT_TYPE_OF, type MessageFormat } from '../../../wire/media-type.js';
 import { encodeEvent } from '../../http/send-message.js';
 import { MAX_WATCHES } from './limits.js';
-import { SnapshotCut } from './snapshot-cut.js';
+import { SnapshotMerger } from './snapshot-cut.js';
 
 export interface WatchRequest {
   readonly exchange: Exchange;
@@ -41,8 +41,8 @@ export class StoreWatches {
   }
 
   /** Closes the watches of callers that are no longer valid, with the same exemption for tickets as `EventStreams`. */
-  cutOthers(counts: (reader: Caller) => boolean): void {
-    for (const watch of [...this.#open]) if (watch.caller.proof !== 'ticket' && !counts(watch.caller)) watch.cut();
+  closeRevoked(isValid: (reader: Caller) => boolean): void {
+    for (const watch of [...this.#open]) if (watch.caller.proof !== 'ticket' && !isValid(watch.caller)) watch.cut();
   }
 
   /** Closes all watches. Clients reconnect and get a fresh snapshot. */
@@ -65,7 +65,7 @@ export class StoreWatches {
 class Watch {
   readonly #request: WatchRequest;
   readonly #onClosed: () => void;
-  readonly #cut = new SnapshotCut();
+  readonly #merger = new SnapshotMerger();
   #writer: StreamWriter | undefined;
   #isClosed = false;
   #isQuiet = true;
@@ -96,7 +96,7 @@ class Watch {
     });
     if (this.#writer === undefined) this.#close();
     else
-      this.#sendPicture().catch(() => {
+      this.#sendSnapshot().catch(() => {
         // Leadership was lost or the master is stopping. The client will reconnect.
         this.cut();
       });
@@ -105,8 +105,8 @@ class Watch {
   tell(namespace: string, entries: readonly store.Entry[]): void {
     const { namespace: watched, prefix = '' } = this.#request.watch;
     if (namespace !== watched) return;
-    const news = this.#cut.pass(entries.filter(({ key }) => key.startsWith(prefix)));
-    if (news.length > 0) this.#writer?.write(this.#encode({ type: 'CHANGED', entries: [...news] }));
+    const updates = this.#merger.pass(entries.filter(({ key }) => key.startsWith(prefix)));
+    if (updates.length > 0) this.#writer?.write(this.#encode({ type: 'CHANGED', entries: [...updates] }));
   }
 
   beat(): void {
@@ -124,15 +124,15 @@ class Watch {
     this.#close();
   }
 
-  async #sendPicture(): Promise<void> {
+  async #sendSnapshot(): Promise<void> {
     let after: string | undefined;
     for (let hasMore = true; hasMore; ) {
-      this.#cut.beginPage();
+      this.#merger.beginPage();
       const page = await this.#request.read(after);
       if (this.#isClosed) return;
       const { entries = [], more = false } = page;
       if (entries.length > 0) this.#writer?.writeSnapshot(this.#encode({ type: 'ENTRIES', entries }));
-      const later = this.#cut.addPage(page);
+      const later = this.#merger.addPage(page);
       if (later.length > 0) this.#writer?.write(this.#encode({ type: 'CHANGED', entries: [...later] }));
       after = entries.at(-1)?.key;
       hasMore = more;

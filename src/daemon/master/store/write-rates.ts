@@ -17,7 +17,7 @@ const FULL = {
 /** Number of buckets at which idle ones are evicted. A bucket that was idle for `burstSeconds` is full anyway. */
 const MAX_KNOWN = 1_000;
 
-export class WriteRates {
+export class WriteRateLimiter {
   readonly #known = new Map<string, Allowance>();
 
   /** Returns whether a write is within the rate limit, and charges it if so. */

@@ -1,6 +1,6 @@
 /** Messages between the master's main thread and the web UI worker thread. */
-import type { AgentPlace } from '../../../client/agent-place.js';
-import type { Shown } from '../../../client/renewed-access.js';
+import type { AgentEndpoint } from '../../../client/agent-place.js';
+import type { ExpiringAuthorization } from '../../../client/renewed-access.js';
 import type { Address } from '../../../net/address.js';
 
 /** The worker's startup settings. */
@@ -19,15 +19,15 @@ export interface ViewsSettings {
 /** The client id for requests that the worker makes on its own behalf. */
 export const NO_TAB = 0;
 
-export type ToViews =
-  /** A browser client connected. `sight` is its visibility key from `TabAccess`, and '' means the whole cluster. */
+export type ToViewsWorker =
+  /** A browser client connected. `sight` is its visibility key from `WebUiAccess`, and '' means the whole cluster. */
   | { readonly kind: 'open'; readonly tab: number; readonly sight: string }
   | { readonly kind: 'close'; readonly tab: number }
   | { readonly kind: 'text'; readonly tab: number; readonly text: string }
   /** The `text` message with this number has been written to the socket. */
   | { readonly kind: 'sent'; readonly number: number }
   /** The answer to `ticket` with the same number. */
-  | { readonly kind: 'ticket'; readonly number: number; readonly ticket: Shown | { readonly error: string } }
+  | { readonly kind: 'ticket'; readonly number: number; readonly ticket: ExpiringAuthorization | { readonly error: string } }
   /** Answered by `place` with the same number. */
   | {
       readonly kind: 'locate';
@@ -37,16 +37,16 @@ export type ToViews =
       readonly path: string;
     };
 
-export type FromViews =
+export type FromViewsWorker =
   | { readonly kind: 'text'; readonly tab: number; readonly text: string; readonly number: number }
   /** Requests a ticket for the user of the browser client, or of the `locate` request, with the id `tab`. */
   | { readonly kind: 'ticket'; readonly number: number; readonly tab: number }
   /** The browser client must be disconnected because of an internal error. */
   | { readonly kind: 'fault'; readonly tab: number; readonly message: string; readonly stack: string | undefined }
-  | { readonly kind: 'place'; readonly number: number; readonly place: FilePlace | { readonly error: string } };
+  | { readonly kind: 'place'; readonly number: number; readonly place: SandboxFileLocation | { readonly error: string } };
 
 /** The agent and path of a file in a task's sandbox. */
-export interface FilePlace {
-  readonly agent: AgentPlace;
+export interface SandboxFileLocation {
+  readonly agent: AgentEndpoint;
   readonly path: string;
 }

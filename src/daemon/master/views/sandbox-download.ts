@@ -14,7 +14,7 @@ import {
   type StreamWriter,
 } from '../../../http/stream-writer.js';
 import { deferred } from '../../../runtime/deferred.js';
-import type { FilePlace } from './messages.js';
+import type { SandboxFileLocation } from './messages.js';
 import type { ViewsThread } from './views-thread.js';
 
 const LIMITS: StreamLimits = { ...SCHEDULER_STREAM_LIMITS, endDeadlineMs: SCHEDULER_STREAM_LIMITS.stallMs };
@@ -42,20 +42,20 @@ export async function sendSandboxFile(
     await sendAll(exchange, { client, place, first, name: path.slice(path.lastIndexOf('/') + 1) });
   } catch (error) {
     if (exchange.isAnswered) throw error;
-    exchange.reject(refusalOf(error));
+    exchange.reject(toRejection(error));
   } finally {
     client.close();
   }
 }
 
-function refusalOf(error: unknown): Rejection {
+function toRejection(error: unknown): Rejection {
   const isMissing = error instanceof MesoError && error.code === 'NOT_FOUND';
   return reject(isMissing ? 'not-found' : 'unavailable', messageOf(error));
 }
 
 interface Download {
   readonly client: AgentClient;
-  readonly place: FilePlace;
+  readonly place: SandboxFileLocation;
   readonly first: FilePart;
   readonly name: string;
 }

@@ -2,28 +2,28 @@
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { type WebSocket, WebSocketServer } from 'ws';
-import type { UpgradeRefusal } from '../../../http/server.js';
+import type { UpgradeRejection } from '../../../http/server.js';
 import type { Caller } from '../../../security/caller.js';
 import { SOCKET_PATH } from '../../../views/web/protocol.js';
 import { TOO_MANY_TABS, type ViewsThread } from './views-thread.js';
 
 /** Size limit of a client message. The largest expected one is the maintenance schedule of a large cluster. */
-const MOST_MESSAGE_BYTES = 1024 * 1024;
+const MAX_MESSAGE_BYTES = 1024 * 1024;
 /** Ping interval. A client that has not responded by the next ping, such as a sleeping laptop, is disconnected. */
 const PING_MS = 20_000;
 /** The WebSocket close code that asks the client to reconnect, to this master or another. */
 const GOING_AWAY = 1001;
 
-export class TabSockets {
+export class BrowserSockets {
   readonly #views: ViewsThread;
-  readonly #server = new WebSocketServer({ noServer: true, maxPayload: MOST_MESSAGE_BYTES, clientTracking: false });
+  readonly #server = new WebSocketServer({ noServer: true, maxPayload: MAX_MESSAGE_BYTES, clientTracking: false });
 
   constructor(views: ViewsThread) {
     this.#views = views;
   }
 
   /** An `UpgradeHandler` for `websocket`. */
-  upgrade(request: IncomingMessage, socket: Socket, head: Buffer, caller: Caller): UpgradeRefusal | undefined {
+  upgrade(request: IncomingMessage, socket: Socket, head: Buffer, caller: Caller): UpgradeRejection | undefined {
     if (request.url?.split('?')[0] !== SOCKET_PATH)
       return { status: 404, message: `The only WebSocket is ${SOCKET_PATH}` };
     if (this.#views.isFull) return { status: 503, message: TOO_MANY_TABS };

@@ -6,14 +6,14 @@ import { isRejection, reject } from '../../../base/rejection.js';
 import { randomUuid } from '../../../base/system/random.js';
 import type { Exchange } from '../../../http/exchange.js';
 import { OPERATOR_STREAM_LIMITS, type StreamLimits } from '../../../http/stream-writer.js';
-import { TAB_HEADER } from '../../../views/web/protocol.js';
-import { type TabLine, TOO_MANY_TABS, type ViewsThread } from './views-thread.js';
+import { CLIENT_KEY_HEADER } from '../../../views/web/protocol.js';
+import { type BrowserConnection, TOO_MANY_TABS, type ViewsThread } from './views-thread.js';
 
 /** Each message must drain before the next is built, so that the next has current data. */
 const LIMITS: StreamLimits = { ...OPERATOR_STREAM_LIMITS, backlogBytes: 1 };
-const MOST_BODY_BYTES = 1024 * 1024;
+const MAX_BODY_BYTES = 1024 * 1024;
 
-export class TabStreams {
+export class BrowserStreams {
   readonly #views: ViewsThread;
   /** Client ids by a secret key that only the client knows. */
   readonly #tabs = new Map<string, number>();
@@ -32,7 +32,7 @@ export class TabStreams {
       return;
     }
     const key = randomUuid();
-    const leaving: (() => void)[] = [];
+    const unsent: (() => void)[] = [];
     const writer = exchange.openStream({
       contentType: 'application/x-ndjson',
       // Proxies must neither cache nor buffer the response.
@@ -40,7 +40,7 @@ export class TabStreams {
       limits: LIMITS,
       observer: {
         onBacklog(high) {
-          if (!high) for (const onSent of leaving.splice(0)) onSent();
+          if (!high) for (const onSent of unsent.splice(0)) onSent();
         },
         onClosed: () => {
           this.#views.closeTab(this.#tabs.get(key) ?? 0);
@@ -51,9 +51,9 @@ export class TabStreams {
     if (writer === undefined) return;
     const write = (text: string) => writer.write(Buffer.from(`${text}\n`));
     write(JSON.stringify(key));
-    const line: TabLine = {
+    const line: BrowserConnection = {
       send(text, onSent) {
-        leaving.push(onSent);
+        unsent.push(onSent);
         write(text);
       },
       end: () => writer.end(),
@@ -63,8 +63,8 @@ export class TabStreams {
   }
 
   async #take(exchange: Exchange): Promise<void> {
-    const key = exchange.header(TAB_HEADER) ?? '';
-    const body = await exchange.readBody(MOST_BODY_BYTES);
+    const key = exchange.header(CLIENT_KEY_HEADER) ?? '';
+    const body = await exchange.readBody(MAX_BODY_BYTES);
     const tab = this.#tabs.get(key);
     if (isRejection(body)) exchange.reject(body);
     else if (tab === undefined) exchange.reject(reject('not-found', 'There is no such tab: open another'));

@@ -8,11 +8,11 @@ import { messageOf } from '../../../base/error.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { openWorker } from '../../../base/system/worker.js';
 import type { Caller } from '../../../security/caller.js';
-import { reviewNowAndThen } from '../callers/review.js';
-import { type FilePlace, type FromViews, NO_TAB, type ToViews, type ViewsSettings } from './messages.js';
-import type { TabAccess } from './tab-access.js';
+import { startRevalidation } from '../callers/review.js';
+import { type SandboxFileLocation, type FromViewsWorker, NO_TAB, type ToViewsWorker, type ViewsSettings } from './messages.js';
+import type { WebUiAccess } from './tab-access.js';
 
-export interface TabLine {
+export interface BrowserConnection {
   /** Sends a message to the browser, and calls `onSent` once it is written. */
   send(text: string, onSent: () => void): void;
   /** Closes the connection to the browser. */
@@ -23,25 +23,25 @@ export interface ViewsThreadOptions {
   readonly settings: Omit<ViewsSettings, 'authorities'>;
   readonly logger: Logger;
   /** Undefined in an open cluster. */
-  readonly access?: TabAccess | undefined;
+  readonly access?: WebUiAccess | undefined;
 }
 
 interface OpenTab {
-  readonly line: TabLine;
+  readonly line: BrowserConnection;
   readonly caller: Caller;
 }
 
 interface Search {
   readonly caller: Caller;
-  readonly resolve: (place: FilePlace | { readonly error: string }) => void;
+  readonly resolve: (place: SandboxFileLocation | { readonly error: string }) => void;
 }
 
 /** The worker's own identity, with read-only access to the whole cluster. */
 const THREAD: Caller = { proof: 'certificate', principal: 'mesoctl-web-ui', level: 'view' };
 
 const IDLE_MS = 5 * 60_000;
-const MOST_TABS = 256;
-export const TOO_MANY_TABS = `${MOST_TABS} pages of this master are open: close some, or use another master`;
+const MAX_TABS = 256;
+export const TOO_MANY_TABS = `${MAX_TABS} pages of this master are open: close some, or use another master`;
 
 export class ViewsThread {
   readonly #options: ViewsThreadOptions;
@@ -57,27 +57,27 @@ export class ViewsThread {
     this.#options = options;
     const { access } = options;
     if (access === undefined) return;
-    this.#stopReviews = reviewNowAndThen(access, () => this.#review(access));
+    this.#stopReviews = startRevalidation(access, () => this.#revalidate(access));
   }
 
   get isFull(): boolean {
-    return this.#tabs.size >= MOST_TABS;
+    return this.#tabs.size >= MAX_TABS;
   }
 
   /** Registers a browser connection and returns its client id. */
-  open(line: TabLine, caller: Caller): number {
+  open(line: BrowserConnection, caller: Caller): number {
     const tab = ++this.#lastNumber;
     this.#tabs.set(tab, { line, caller });
-    this.#post({ kind: 'open', tab, sight: this.#sightOf(caller) });
+    this.#post({ kind: 'open', tab, sight: this.#visibilityKeyOf(caller) });
     return tab;
   }
 
   /** Resolves the agent and path of a sandbox file, or an error message. */
-  locate(caller: Caller, task: string, path: string): Promise<FilePlace | { readonly error: string }> {
+  locate(caller: Caller, task: string, path: string): Promise<SandboxFileLocation | { readonly error: string }> {
     const number = ++this.#lastNumber;
     return new Promise((resolve) => {
       this.#searches.set(number, { caller, resolve });
-      this.#post({ kind: 'locate', number, sight: this.#sightOf(caller), task, path });
+      this.#post({ kind: 'locate', number, sight: this.#visibilityKeyOf(caller), task, path });
     });
   }
 
@@ -102,14 +102,14 @@ export class ViewsThread {
     await worker?.terminate();
   }
 
-  #sightOf(caller: Caller): string {
+  #visibilityKeyOf(caller: Caller): string {
     return this.#options.access?.sightOf(caller) ?? '';
   }
 
   /** Disconnects clients whose account was deleted or changed, or who have logged out. */
-  #review(access: TabAccess): void {
+  #revalidate(access: WebUiAccess): void {
     for (const [tab, { line, caller }] of [...this.#tabs]) {
-      if (access.stillCounts(caller)) continue;
+      if (access.isStillValid(caller)) continue;
       // Unregister immediately, because a browser can keep sending until its connection has closed.
       this.closeTab(tab);
       line.end();
@@ -125,14 +125,14 @@ export class ViewsThread {
       logger.error({ reason }, 'the thread of the web UI has failed: it begins anew');
       this.#end();
     };
-    worker.on('message', (message: FromViews) => this.#onMessage(message));
+    worker.on('message', (message: FromViewsWorker) => this.#onMessage(message));
     worker.on('error', (error) => onEnd(messageOf(error)));
     worker.on('exit', (status) => onEnd(`it ended with status ${status}`));
     worker.unref();
     return worker;
   }
 
-  #onMessage(message: FromViews): void {
+  #onMessage(message: FromViewsWorker): void {
     switch (message.kind) {
       case 'text':
         this.#tabs.get(message.tab)?.line.send(message.text, () => {
@@ -154,17 +154,17 @@ export class ViewsThread {
     }
   }
 
-  async #answerTicket({ number, tab }: Extract<FromViews, { readonly kind: 'ticket' }>): Promise<void> {
+  async #answerTicket({ number, tab }: Extract<FromViewsWorker, { readonly kind: 'ticket' }>): Promise<void> {
     const worker = this.#worker;
     const caller = tab === NO_TAB ? THREAD : (this.#tabs.get(tab) ?? this.#searches.get(tab))?.caller;
     const ticket = await (caller === undefined ? undefined : this.#options.access?.ticketFor(caller))?.catch(
       (error: unknown) => ({ error: messageOf(error) }),
     );
-    const message: ToViews = { kind: 'ticket', number, ticket: ticket ?? { error: 'the page is closed' } };
+    const message: ToViewsWorker = { kind: 'ticket', number, ticket: ticket ?? { error: 'the page is closed' } };
     worker?.postMessage(message);
   }
 
-  #post(message: ToViews): void {
+  #post(message: ToViewsWorker): void {
     this.#worker ??= this.#start();
     this.#worker.postMessage(message);
     this.#awaitTabs();

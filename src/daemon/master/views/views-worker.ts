@@ -8,17 +8,17 @@ import { MesoError, messageOf } from '../../../base/error.js';
 import { systemClock } from '../../../base/system/clock.js';
 import { systemRandom } from '../../../base/system/random.js';
 import type { Access } from '../../../client/access.js';
-import { type AgentPlace, openAgent } from '../../../client/agent-place.js';
+import { type AgentEndpoint, createAgentClient } from '../../../client/agent-place.js';
 import { pause } from '../../../client/back-off.js';
 import { OperatorClient } from '../../../client/operator-client.js';
-import { RenewedAccess, type Shown } from '../../../client/renewed-access.js';
+import { AutoRenewingAccess, type ExpiringAuthorization } from '../../../client/renewed-access.js';
 import { ClusterFeed } from '../../../views/control/cluster-feed.js';
 import { createClusterModel } from '../../../views/model/cluster-model.js';
-import { type PartWorld, PartWorlds } from '../../../views/tabs/part-worlds.js';
-import { placeOfFile } from '../../../views/tabs/sandbox-files.js';
+import { type RestrictedContext, RestrictedContextPool } from '../../../views/tabs/part-worlds.js';
+import { locateSandboxFile } from '../../../views/tabs/sandbox-files.js';
 import { SharedViews } from '../../../views/tabs/shared-views.js';
-import { TabDesk, TURN_MS } from '../../../views/tabs/tab-desk.js';
-import { type FromViews, NO_TAB, type ToViews, type ViewsSettings } from './messages.js';
+import { BrowserClientManager, UPDATE_INTERVAL_MS } from '../../../views/tabs/tab-desk.js';
+import { type FromViewsWorker, NO_TAB, type ToViewsWorker, type ViewsSettings } from './messages.js';
 
 /** How long requests wait for a leader. An election takes less. */
 const LEADER_TIMEOUT_MS = 3_000;
@@ -32,14 +32,14 @@ const GONE = -1;
 const tickets = new Map<number, (ticket: Ticket) => void>();
 let lastTicket = 0;
 
-type Ticket = Extract<ToViews, { readonly kind: 'ticket' }>['ticket'];
+type Ticket = Extract<ToViewsWorker, { readonly kind: 'ticket' }>['ticket'];
 
-interface Asking {
+interface ApiAccess {
   readonly client: OperatorClient;
   readonly access: Access | undefined;
 }
 
-async function askForTicket(tab: number): Promise<Shown> {
+async function requestTicket(tab: number): Promise<ExpiringAuthorization> {
   const number = ++lastTicket;
   const ticket = await new Promise<Ticket>((resolve) => {
     tickets.set(number, resolve);
@@ -49,16 +49,16 @@ async function askForTicket(tab: number): Promise<Shown> {
   return ticket;
 }
 
-/** Creates an API client that authenticates as the browser client whose id `askFor` returns at the time. */
-function askingFor(askFor: () => number | undefined): Asking {
-  const access = authorities && new RenewedAccess(authorities, () => askForTicket(askFor() ?? GONE));
+/** Creates an API client that authenticates as the browser client whose id `currentTab` returns at the time. */
+function apiAccessFor(currentTab: () => number | undefined): ApiAccess {
+  const access = authorities && new AutoRenewingAccess(authorities, () => requestTicket(currentTab() ?? GONE));
   return { access, client: new OperatorClient({ masters: [master], leaderTimeoutMs: LEADER_TIMEOUT_MS, access }) };
 }
 
 const clock = { unixMs: () => systemClock.now().unixMs, pause };
 
 /** Maintains a model of the cluster as visible to `client`, until `end` is called. */
-function openWorld({ access, client }: Asking): PartWorld {
+function openModel({ access, client }: ApiAccess): RestrictedContext {
   const model = createClusterModel();
   const over = new AbortController();
   const feed = new ClusterFeed({
@@ -78,7 +78,7 @@ function openWorld({ access, client }: Asking): PartWorld {
       views: new SharedViews(model),
       client,
       access,
-      connect: (agent: AgentPlace) => openAgent(client, agent),
+      connect: (agent: AgentEndpoint) => createAgentClient(client, agent),
       clock,
       servedBy,
       version,
@@ -91,20 +91,20 @@ function openWorld({ access, client }: Asking): PartWorld {
   };
 }
 
-const whole = openWorld(askingFor(() => NO_TAB));
-const parts = new PartWorlds((askFor) => openWorld(askingFor(askFor)));
+const whole = openModel(apiAccessFor(() => NO_TAB));
+const parts = new RestrictedContextPool((currentTab) => openModel(apiAccessFor(currentTab)));
 
 /** Messages not yet written to their socket, by message number. */
-const leaving = new Map<number, { readonly tab: number; readonly onSent: () => void }>();
+const unsent = new Map<number, { readonly tab: number; readonly onSent: () => void }>();
 let lastNumber = 0;
 
-const desk = new TabDesk({
+const clients = new BrowserClientManager({
   // Per-client credentials are needed only in a secured cluster.
   worldOf(tab) {
     const { world } = parts.of(tab) ?? whole;
     if (authorities === undefined) return world;
-    const own = askingFor(() => tab);
-    return { ...world, ...own, connect: (agent) => openAgent(own.client, agent) };
+    const own = apiAccessFor(() => tab);
+    return { ...world, ...own, connect: (agent) => createAgentClient(own.client, agent) };
   },
   models: () => [whole.world.model, ...parts.models],
   clock,
@@ -112,7 +112,7 @@ const desk = new TabDesk({
   send: (tab, text) =>
     new Promise((onSent) => {
       lastNumber += 1;
-      leaving.set(lastNumber, { tab, onSent });
+      unsent.set(lastNumber, { tab, onSent });
       post({ kind: 'text', tab, text, number: lastNumber });
     }),
   onRetry: (tab) => (parts.of(tab) ?? whole).retry(),
@@ -120,43 +120,43 @@ const desk = new TabDesk({
     post({ kind: 'fault', tab, message: messageOf(error), stack: error instanceof Error ? error.stack : undefined }),
 });
 
-port.on('message', (message: ToViews) => {
+port.on('message', (message: ToViewsWorker) => {
   switch (message.kind) {
     case 'open':
       if (message.sight !== '') parts.enter(message.tab, message.sight);
-      desk.open(message.tab);
+      clients.open(message.tab);
       return;
     case 'close':
-      desk.close(message.tab);
+      clients.close(message.tab);
       parts.leave(message.tab);
-      for (const [number, { tab }] of leaving) if (tab === message.tab) leaving.delete(number);
+      for (const [number, { tab }] of unsent) if (tab === message.tab) unsent.delete(number);
       return;
     case 'text':
-      desk.take(message.tab, message.text);
+      clients.take(message.tab, message.text);
       return;
     case 'ticket':
       tickets.get(message.number)?.(message.ticket);
       tickets.delete(message.number);
       return;
     case 'sent':
-      leaving.get(message.number)?.onSent();
-      leaving.delete(message.number);
+      unsent.get(message.number)?.onSent();
+      unsent.delete(message.number);
       return;
     case 'locate':
       void locate(message);
   }
 });
-setInterval(() => desk.turn(), TURN_MS);
+setInterval(() => clients.turn(), UPDATE_INTERVAL_MS);
 
-async function locate({ number, path, sight, task }: Extract<ToViews, { readonly kind: 'locate' }>): Promise<void> {
+async function locate({ number, path, sight, task }: Extract<ToViewsWorker, { readonly kind: 'locate' }>): Promise<void> {
   const { world } = sight === '' ? whole : parts.enter(number, sight);
-  const place = await placeOfFile(world, { task, path }, AbortSignal.timeout(10_000)).catch((error: unknown) => ({
+  const place = await locateSandboxFile(world, { task, path }, AbortSignal.timeout(10_000)).catch((error: unknown) => ({
     error: messageOf(error),
   }));
   parts.leave(number);
   post({ kind: 'place', number, place });
 }
 
-function post(message: FromViews): void {
+function post(message: FromViewsWorker): void {
   port.postMessage(message);
 }

@@ -7,7 +7,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { reject } from '../../../base/rejection.js';
-import { OPEN } from '../../../http/access.js';
+import { PUBLIC_ACCESS } from '../../../http/access.js';
 import type { Exchange } from '../../../http/exchange.js';
 import type { Router } from '../../../http/router.js';
 
@@ -28,7 +28,7 @@ const TYPES: Readonly<Record<string, string>> = {
   json: 'application/json',
 };
 /** Precompressed encodings and their file suffixes, in order of preference. */
-const PACKINGS = [
+const COMPRESSIONS = [
   ['br', '.br'],
   ['gzip', '.gz'],
 ] as const;
@@ -65,15 +65,15 @@ export class WebFiles {
 
   addRoutes(router: Router): void {
     // The static files are public because they contain no cluster data. The page signs in when it requests that.
-    router.add('/', { methods: ['GET'], access: OPEN, handle: (exchange) => exchange.redirect(`${UI_PATH}/`) });
-    router.add(UI_PATH, { methods: ['GET'], access: OPEN, handle: (exchange) => this.#serve(exchange) });
+    router.add('/', { methods: ['GET'], access: PUBLIC_ACCESS, handle: (exchange) => exchange.redirect(`${UI_PATH}/`) });
+    router.add(UI_PATH, { methods: ['GET'], access: PUBLIC_ACCESS, handle: (exchange) => this.#serve(exchange) });
   }
 
   #serve(exchange: Exchange): void {
     const files = this.#load();
-    const asked = exchange.path.slice(exchange.path.indexOf(UI_PATH) + UI_PATH.length + 1);
-    const isFile = asked.startsWith('assets/') || files.has(asked);
-    const name = isFile ? asked : pageOf(asked);
+    const requested = exchange.path.slice(exchange.path.indexOf(UI_PATH) + UI_PATH.length + 1);
+    const isFile = requested.startsWith('assets/') || files.has(requested);
+    const name = isFile ? requested : pageOf(requested);
     const file = files.get(name);
     // Check Accept, so that health checks do not start the worker.
     if (name.endsWith('.html') && exchange.header('accept')?.includes('text/html') === true) this.#onPage();
@@ -115,10 +115,10 @@ function send(exchange: Exchange, { type, tag, bodies }: WebFile, headers: Reado
     return;
   }
   const accepted = exchange.header('accept-encoding') ?? '';
-  const packing = PACKINGS.find(
+  const compression = COMPRESSIONS.find(
     ([encoding]) => new RegExp(`\\b${encoding}\\b(?!;q=0(,|$))`).test(accepted) && bodies.has(encoding),
   );
-  const encoding = packing?.[0] ?? '';
+  const encoding = compression?.[0] ?? '';
   exchange.send({
     status: 200,
     contentType: type,
@@ -135,8 +135,8 @@ function readFiles(directory: string): ReadonlyMap<string, WebFile> {
     if (type === undefined) continue;
     const body = readFileSync(join(directory, name));
     const bodies = new Map([['', body]]);
-    for (const [encoding, ending] of PACKINGS)
-      if (names.has(`${name}${ending}`)) bodies.set(encoding, readFileSync(join(directory, `${name}${ending}`)));
+    for (const [encoding, suffix] of COMPRESSIONS)
+      if (names.has(`${name}${suffix}`)) bodies.set(encoding, readFileSync(join(directory, `${name}${suffix}`)));
     files.set(name, { type, tag: `"${createHash('sha256').update(body).digest('hex').slice(0, 16)}"`, bodies });
   }
   return files;

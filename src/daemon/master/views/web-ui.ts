@@ -1,12 +1,12 @@
 /** The web UI of a master: its files, the sockets of its tabs, and the thread that feeds them. */
-import { RenewedAccess } from '../../../client/renewed-access.js';
-import { OWN_PART, WHOLE_CLUSTER } from '../../../http/access.js';
+import { AutoRenewingAccess } from '../../../client/renewed-access.js';
+import { FILTERED_UI_ACCESS, UNFILTERED_UI_ACCESS } from '../../../http/access.js';
 import type { Router } from '../../../http/router.js';
-import type { Upgrade } from '../../../http/server.js';
+import type { UpgradeRoute } from '../../../http/server.js';
 import { DOWNLOAD_PATH, STREAM_PATH } from '../../../views/web/protocol.js';
 import { sendSandboxFile } from './sandbox-download.js';
-import { TabSockets } from './tab-sockets.js';
-import { TabStreams } from './tab-streams.js';
+import { BrowserSockets } from './tab-sockets.js';
+import { BrowserStreams } from './tab-streams.js';
 import { ViewsThread, type ViewsThreadOptions } from './views-thread.js';
 import { WebFiles } from './web-files.js';
 
@@ -15,16 +15,16 @@ export interface WebUi {
 }
 
 export function addWebUi(
-  { router, upgrades }: { readonly router: Router; readonly upgrades: Map<string, Upgrade> },
+  { router, upgrades }: { readonly router: Router; readonly upgrades: Map<string, UpgradeRoute> },
   options: ViewsThreadOptions,
 ): WebUi {
   const views = new ViewsThread(options);
-  const sockets = new TabSockets(views);
+  const sockets = new BrowserSockets(views);
   // Without accounts the worker cannot query the leader as a specific user, so the user must be allowed to see
   // everything.
-  const pages = options.access === undefined ? WHOLE_CLUSTER : OWN_PART;
+  const pages = options.access === undefined ? UNFILTERED_UI_ACCESS : FILTERED_UI_ACCESS;
   new WebFiles({ onPage: () => views.wake() }).addRoutes(router);
-  const streams = new TabStreams(views);
+  const streams = new BrowserStreams(views);
   router.add(STREAM_PATH, {
     methods: ['GET', 'POST'],
     getActs: true,
@@ -37,7 +37,7 @@ export function addWebUi(
     handle: (exchange) =>
       sendSandboxFile(exchange, views, (agentId) => {
         const { access } = options;
-        return access && new RenewedAccess(access.authorities, () => access.ticketFor(exchange.caller, agentId));
+        return access && new AutoRenewingAccess(access.authorities, () => access.ticketFor(exchange.caller, agentId));
       }),
   });
   upgrades.set('websocket', { access: pages, take: (...upgrade) => sockets.upgrade(...upgrade) });

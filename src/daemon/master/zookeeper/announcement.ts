@@ -9,12 +9,12 @@ import { shuffle } from '../../../base/random.js';
 import { systemRandom } from '../../../base/system/random.js';
 import { type Address, formatAddress } from '../../../net/address.js';
 import type { ZooKeeperUrl } from '../../config/zookeeper-flags.js';
-import { Connection } from './connection.js';
+import { ZooKeeperConnection } from './connection.js';
 import { LeaderPath } from './leader-path.js';
-import { judge, type Leader, type Verdict } from './nodes.js';
-import { authenticate, Refusal, type Session } from './requests.js';
+import { decideAnnouncement, type Leader, type AnnouncementDecision } from './nodes.js';
+import { authenticate, ZooKeeperError, type Session } from './requests.js';
 
-export interface Standing {
+export interface AnnouncementStatus {
   /** Whether ZooKeeper clients find this leader, as far as it knows. */
   readonly isAnnounced: boolean;
   /** A human-readable problem and its fix. */
@@ -26,33 +26,33 @@ export interface AnnouncementOptions {
   readonly sessionTimeoutMs: number;
   readonly leader: Leader;
   /** Reports the status. Called repeatedly, even without a change, but never after `end`. */
-  report(standing: Standing): void;
+  report(status: AnnouncementStatus): void;
 }
 
 /**
  * Minimum delay between checks and between connections, in ms. It prevents a busy loop under constant deletions or
  * disconnections.
  */
-const LEAST_PAUSE_MS = 100;
+const MIN_DELAY_MS = 100;
 /** Maximum of the exponential backoff while no server responds, in ms. */
-const LONGEST_PAUSE_MS = 2_000;
+const MAX_BACKOFF_MS = 2_000;
 /** Polling interval in ms. Polling is needed because no watch fires when ACLs are fixed. */
-const LOOK_AGAIN_MS = 5_000;
+const POLL_INTERVAL_MS = 5_000;
 /**
  * Initial connect timeout in ms, doubled each round. It is short because a server often dies together with the previous
  * leader.
  */
-const FIRST_PATIENCE_MS = 1_000;
+const INITIAL_CONNECT_TIMEOUT_MS = 1_000;
 
 export class Announcement {
   readonly #options: AnnouncementOptions;
   readonly #ended = new AbortController();
   /** The servers, least recently tried first. */
   #servers: readonly Address[];
-  #connection: Connection | undefined;
+  #connection: ZooKeeperConnection | undefined;
   #session: Session | undefined;
   /** Aborted when the last read may be stale. */
-  #news = new AbortController();
+  #invalidated = new AbortController();
   #isAnnounced = false;
 
   constructor(options: AnnouncementOptions) {
@@ -67,7 +67,7 @@ export class Announcement {
    */
   end(): void {
     this.#ended.abort();
-    this.#news.abort();
+    this.#invalidated.abort();
     this.#connection?.leave();
   }
 
@@ -79,7 +79,7 @@ export class Announcement {
     for (let round = 0; !this.#isEnded; ) {
       const wasReached = await this.#tryServers(round);
       round = wasReached ? 0 : round + 1;
-      await pause(Math.min(LEAST_PAUSE_MS * 2 ** round, LONGEST_PAUSE_MS), this.#ended.signal);
+      await pause(Math.min(MIN_DELAY_MS * 2 ** round, MAX_BACKOFF_MS), this.#ended.signal);
     }
   }
 
@@ -89,11 +89,11 @@ export class Announcement {
     for (const server of this.#servers) {
       if (this.#isEnded) break;
       this.#servers = [...this.#servers.slice(1), server];
-      const connection = new Connection(server, () => this.#news.abort());
+      const connection = new ZooKeeperConnection(server, () => this.#invalidated.abort());
       this.#connection = connection;
       let wasReached = false;
       try {
-        const session = await this.#enter(connection, FIRST_PATIENCE_MS * 2 ** round);
+        const session = await this.#openSession(connection, INITIAL_CONNECT_TIMEOUT_MS * 2 ** round);
         wasReached = true;
         if (session === undefined) this.#fail('the session has expired: the nodes are written anew');
         else await this.#keep(new LeaderPath(connection, this.#options.url), session);
@@ -111,9 +111,9 @@ export class Announcement {
   }
 
   /** Opens or resumes the session and authenticates. Resolves to undefined if the session has expired. */
-  async #enter(connection: Connection, patienceMs: number): Promise<Session | undefined> {
+  async #openSession(connection: ZooKeeperConnection, connectTimeoutMs: number): Promise<Session | undefined> {
     const { sessionTimeoutMs, url } = this.#options;
-    this.#session = await connection.greet(sessionTimeoutMs, this.#session, Math.min(patienceMs, sessionTimeoutMs));
+    this.#session = await connection.handshake(sessionTimeoutMs, this.#session, Math.min(connectTimeoutMs, sessionTimeoutMs));
     if (this.#session !== undefined && url.credentials !== undefined)
       await connection.ask(authenticate(url.credentials));
     return this.#session;
@@ -122,58 +122,58 @@ export class Announcement {
   /** Keeps the znodes up to date. Rejects when the connection is lost. */
   async #keep(path: LeaderPath, session: Session): Promise<void> {
     while (!this.#isEnded) {
-      this.#news = new AbortController();
+      this.#invalidated = new AbortController();
       try {
-        await this.#look(path, session);
+        await this.#reconcile(path, session);
       } catch (error) {
-        if (!(error instanceof Refusal) || Refusal.is(error, 'SESSIONEXPIRED', 'SESSIONMOVED')) throw error;
-        if (Refusal.is(error, 'NONODE', 'BADVERSION')) this.#news.abort();
+        if (!(error instanceof ZooKeeperError) || ZooKeeperError.is(error, 'SESSIONEXPIRED', 'SESSIONMOVED')) throw error;
+        if (ZooKeeperError.is(error, 'NONODE', 'BADVERSION')) this.#invalidated.abort();
         else this.#fail(this.#explain(error));
       }
-      await Promise.all([pause(LEAST_PAUSE_MS, this.#ended.signal), pause(LOOK_AGAIN_MS, this.#news.signal)]);
+      await Promise.all([pause(MIN_DELAY_MS, this.#ended.signal), pause(POLL_INTERVAL_MS, this.#invalidated.signal)]);
     }
   }
 
-  async #look(path: LeaderPath, session: Session): Promise<void> {
+  async #reconcile(path: LeaderPath, session: Session): Promise<void> {
     const { leader } = this.#options;
     const reading = await path.read();
     // ZooKeeper delivers a watch event before any read shows the change, so without an event the reads are consistent.
-    if (this.#news.signal.aborted) return;
-    const verdict = judge(reading, leader, session.id);
-    if (verdict.kind !== 'write') return this.#report(standingOf(verdict, this.#options.url));
+    if (this.#invalidated.signal.aborted) return;
+    const decision = decideAnnouncement(reading, leader, session.id);
+    if (decision.kind !== 'write') return this.#report(statusOf(decision, this.#options.url));
     if (this.#isAnnounced) this.#fail('somebody has deleted or changed the nodes: they are written anew');
-    await path.write(leader, reading, verdict.stale);
+    await path.write(leader, reading, decision.stale);
   }
 
-  #explain(refusal: Refusal): string {
-    if (!Refusal.is(refusal, 'NOAUTH')) return refusal.message;
+  #explain(zkError: ZooKeeperError): string {
+    if (!ZooKeeperError.is(zkError, 'NOAUTH')) return zkError.message;
     const { credentials, path } = this.#options.url;
     const remedy = credentials === undefined ? 'put USER:PASSWORD@ into --zk' : 'check user and password in --zk';
-    return `${refusal.message}: ${remedy}; it takes the rights to create, read, write and delete on ${path}`;
+    return `${zkError.message}: ${remedy}; it takes the rights to create, read, write and delete on ${path}`;
   }
 
   #fail(problem: string): void {
     this.#report({ isAnnounced: false, problem });
   }
 
-  #report(standing: Standing): void {
-    this.#isAnnounced = standing.isAnnounced;
-    if (!this.#isEnded) this.#options.report(standing);
+  #report(status: AnnouncementStatus): void {
+    this.#isAnnounced = status.isAnnounced;
+    if (!this.#isEnded) this.#options.report(status);
   }
 }
 
-function standingOf(verdict: Exclude<Verdict, { readonly kind: 'write' }>, { shown }: ZooKeeperUrl): Standing {
+function statusOf(decision: Exclude<AnnouncementDecision, { readonly kind: 'write' }>, { shown }: ZooKeeperUrl): AnnouncementStatus {
   const remedy = 'stop that one, or choose another path';
-  switch (verdict.kind) {
+  switch (decision.kind) {
     case 'announced':
       return {
         isAnnounced: true,
-        problem: verdict.rival && `${verdict.rival} waits in ${shown}, and has it when this leader goes: ${remedy}`,
+        problem: decision.rival && `${decision.rival} waits in ${shown}, and has it when this leader goes: ${remedy}`,
       };
     case 'foreign':
-      return { isAnnounced: false, problem: `${shown} belongs to ${verdict.rival}: ${remedy}` };
+      return { isAnnounced: false, problem: `${shown} belongs to ${decision.rival}: ${remedy}` };
     case 'superseded':
-      return { isAnnounced: false, problem: `a later leader of this cluster is there, of term ${verdict.term}` };
+      return { isAnnounced: false, problem: `a later leader of this cluster is there, of term ${decision.term}` };
   }
 }
 

@@ -8,7 +8,7 @@ import type { MasterInfo } from '../../../wire/gen/mesos.js';
 import type { ZooKeeperUrl } from '../../config/zookeeper-flags.js';
 import type { Exposition } from '../../metrics/exposition.js';
 import type { RegistryLeadership } from '../registry/registry.js';
-import { Announcement, type Standing } from './announcement.js';
+import { Announcement, type AnnouncementStatus } from './announcement.js';
 
 export interface AnnouncerOptions {
   readonly url: ZooKeeperUrl;
@@ -24,7 +24,7 @@ export class Announcer {
   #announcement: Announcement | undefined;
   #isAnnounced = false;
   /** Whether the last status logged in this term was "announced". */
-  #isToldAnnounced = false;
+  #hasLoggedAnnounced = false;
   #warnedMs = Number.NEGATIVE_INFINITY;
   #isClosed = false;
 
@@ -38,7 +38,7 @@ export class Announcer {
     if (leadership.kind !== 'leading' || this.#isClosed) return;
     const { url, sessionTimeoutMs } = this.#options;
     const leader = { clusterId: leadership.clusterId, term: leadership.term, masterInfo };
-    this.#announcement = new Announcement({ url, sessionTimeoutMs, leader, report: (now) => this.#tell(now) });
+    this.#announcement = new Announcement({ url, sessionTimeoutMs, leader, report: (now) => this.#report(now) });
   }
 
   /** Exports the announcement gauge, on the leader only. */
@@ -57,20 +57,20 @@ export class Announcer {
     this.#announcement?.end();
     this.#announcement = undefined;
     this.#isAnnounced = false;
-    this.#isToldAnnounced = false;
+    this.#hasLoggedAnnounced = false;
   }
 
-  #tell({ isAnnounced, problem }: Standing): void {
+  #report({ isAnnounced, problem }: AnnouncementStatus): void {
     const { clock, logger, url } = this.#options;
     this.#isAnnounced = isAnnounced;
-    if (isAnnounced && !this.#isToldAnnounced) {
-      this.#isToldAnnounced = true;
+    if (isAnnounced && !this.#hasLoggedAnnounced) {
+      this.#hasLoggedAnnounced = true;
       logger.info({ zk: url.shown }, 'the leader is announced in ZooKeeper');
     }
     const nowMs = clock.now().monotonicMs;
     if (problem === undefined || nowMs - this.#warnedMs < WARNING_INTERVAL_MS) return;
     this.#warnedMs = nowMs;
-    this.#isToldAnnounced = isAnnounced;
+    this.#hasLoggedAnnounced = isAnnounced;
     const message = isAnnounced ? 'the path in ZooKeeper is contested' : 'cannot announce the leader in ZooKeeper';
     logger.warn({ zk: url.shown, reason: problem }, message);
   }

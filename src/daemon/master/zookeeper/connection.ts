@@ -14,7 +14,7 @@ import {
   connectPacket,
   NOTIFICATION_XID,
   PING,
-  Refusal,
+  ZooKeeperError,
   type Request,
   readSession,
   requestPacket,
@@ -28,10 +28,10 @@ const PING_AFTER = 1 / 6;
 const ANSWER_WITHIN = 1 / 2;
 const MAX_XID = 2 ** 31 - 1;
 
-export class Connection {
+export class ZooKeeperConnection {
   readonly #socket: Socket;
   readonly #packets = new PacketReader();
-  readonly #onNews: () => void;
+  readonly #onChange: () => void;
   /** Pending requests by xid. */
   readonly #waiting = new Map<number, Deferred<JuteReader>>();
   #greeting: Deferred<JuteReader> | undefined;
@@ -40,9 +40,9 @@ export class Connection {
   #pingTimer: NodeJS.Timeout | undefined;
   #lostBy: Error | undefined;
 
-  /** `onNews` is called when a watch fires or the connection is lost. */
-  constructor(server: Address, onNews: () => void) {
-    this.#onNews = onNews;
+  /** `onChange` is called when a watch fires or the connection is lost. */
+  constructor(server: Address, onChange: () => void) {
+    this.#onChange = onChange;
     this.#socket = dial(server)
       .on('data', (chunk) => this.#receive(chunk))
       .on('error', (error) => this.drop(error))
@@ -50,7 +50,7 @@ export class Connection {
   }
 
   /** Resumes `session` or creates one. Resolves to undefined if it has expired, which makes the connection unusable. */
-  async greet(timeoutMs: number, session: Session | undefined, deadlineMs: number): Promise<Session | undefined> {
+  async handshake(timeoutMs: number, session: Session | undefined, deadlineMs: number): Promise<Session | undefined> {
     this.#greeting = deferred();
     this.#session = readSession(await this.#send(connectPacket(timeoutMs, session), this.#greeting, deadlineMs));
     this.#pingLater();
@@ -58,15 +58,15 @@ export class Connection {
   }
 
   /**
-   * Sends a request after `greet`. Rejects with `Refusal` for a ZooKeeper error. Any other error means a lost
+   * Sends a request after `handshake`. Rejects with `ZooKeeperError` for a ZooKeeper error. Any other error means a lost
    * connection and an unknown outcome.
    */
-  async ask<Answer>(request: Request<Answer>): Promise<Answer> {
+  async ask<Result>(request: Request<Result>): Promise<Result> {
     this.#lastXid = (this.#lastXid % MAX_XID) + 1;
     const xid = request.xid ?? this.#lastXid;
-    const answer = deferred<JuteReader>();
-    this.#waiting.set(xid, answer);
-    return request.read(await this.#send(requestPacket(xid, request), answer, this.#shareOfTimeout(ANSWER_WITHIN)));
+    const response = deferred<JuteReader>();
+    this.#waiting.set(xid, response);
+    return request.read(await this.#send(requestPacket(xid, request), response, this.#shareOfTimeout(ANSWER_WITHIN)));
   }
 
   /** Closes the session on a best-effort basis, without blocking the caller or process exit. */
@@ -85,18 +85,18 @@ export class Connection {
     this.#socket.destroy();
     clearTimeout(this.#pingTimer);
     this.#greeting?.reject(why);
-    for (const answer of this.#waiting.values()) answer.reject(why);
+    for (const response of this.#waiting.values()) response.reject(why);
     this.#waiting.clear();
-    this.#onNews();
+    this.#onChange();
   }
 
-  async #send(packet: Buffer, answer: Deferred<JuteReader>, deadlineMs: number): Promise<JuteReader> {
+  async #send(packet: Buffer, response: Deferred<JuteReader>, deadlineMs: number): Promise<JuteReader> {
     if (this.#lostBy !== undefined) throw this.#lostBy;
-    const giveUp = () => this.drop(new MesoError('TIMEOUT', `no answer within ${formatDuration(deadlineMs)}`));
-    const timer = setTimeout(giveUp, deadlineMs).unref();
+    const onTimeout = () => this.drop(new MesoError('TIMEOUT', `no answer within ${formatDuration(deadlineMs)}`));
+    const timer = setTimeout(onTimeout, deadlineMs).unref();
     this.#socket.write(packet);
     try {
-      return await answer.promise;
+      return await response.promise;
     } finally {
       clearTimeout(timer);
     }
@@ -119,14 +119,14 @@ export class Connection {
     }
     const [xid, _zxid, code] = [packet.int(), packet.long(), packet.int()];
     if (xid === NOTIFICATION_XID) {
-      this.#onNews();
+      this.#onChange();
       return;
     }
-    const answer = this.#waiting.get(xid);
-    if (answer === undefined) throw notZooKeeper();
+    const response = this.#waiting.get(xid);
+    if (response === undefined) throw notZooKeeper();
     this.#waiting.delete(xid);
-    if (code === 0) answer.resolve(packet);
-    else answer.reject(new Refusal(code));
+    if (code === 0) response.resolve(packet);
+    else response.reject(new ZooKeeperError(code));
   }
 
   #pingLater(): void {

@@ -1,24 +1,24 @@
 /** Reads the `--zk` path over one connection, and replaces its children with a leader's znodes. */
 import { posix } from 'node:path';
 import type { ZooKeeperUrl } from '../../config/zookeeper-flags.js';
-import type { Connection } from './connection.js';
-import { type Contender, contendersAmong, type Found, type Leader, markOf, nodesOf } from './nodes.js';
-import { type Acl, create, getChildren, getData, Refusal, remove, setData, transaction } from './requests.js';
+import type { ZooKeeperConnection } from './connection.js';
+import { type Contender, contendersAmong, type PathContents, type Leader, markerOf, nodesOf } from './nodes.js';
+import { type Acl, create, getChildren, getData, ZooKeeperError, remove, setData, transaction } from './requests.js';
 
 /** Maximum number of children to read. A cluster has two, so this is enough to detect foreign ones. */
 const MAX_CONTENDERS = 16;
 
-export interface Reading extends Found {
+export interface PathSnapshot extends PathContents {
   /** The znode version of the path, whose data is the marker. */
   readonly version: number;
 }
 
 export class LeaderPath {
-  readonly #connection: Connection;
+  readonly #connection: ZooKeeperConnection;
   readonly #path: string;
   readonly #acl: Acl;
 
-  constructor(connection: Connection, { path, credentials }: ZooKeeperUrl) {
+  constructor(connection: ZooKeeperConnection, { path, credentials }: ZooKeeperUrl) {
     this.#connection = connection;
     this.#path = path;
     this.#acl = credentials === undefined ? 'open' : 'creator-writes';
@@ -28,11 +28,11 @@ export class LeaderPath {
    * Reads the path and its children with watches, creating the path if needed. Rejects with NONODE after a concurrent
    * deletion.
    */
-  async read(): Promise<Reading> {
+  async read(): Promise<PathSnapshot> {
     const readMark = () => this.#connection.ask(getData(this.#path));
     // Read the marker first, so that the version check in `write` also covers the reads below.
     const { data: mark, version } = await readMark().catch(async (error: unknown) => {
-      if (!Refusal.is(error, 'NONODE')) throw error;
+      if (!ZooKeeperError.is(error, 'NONODE')) throw error;
       await this.#make(this.#path);
       return readMark();
     });
@@ -44,11 +44,11 @@ export class LeaderPath {
    * Atomically sets the marker and replaces the znodes. BADVERSION or NONODE means that the path changed and nothing
    * was written.
    */
-  async write(leader: Leader, { version }: Reading, stale: readonly string[]): Promise<void> {
+  async write(leader: Leader, { version }: PathSnapshot, stale: readonly string[]): Promise<void> {
     const below = (name: string) => `${this.#path}/${name}`;
     await this.#connection.ask(
       transaction([
-        setData(this.#path, markOf(leader), version),
+        setData(this.#path, markerOf(leader), version),
         ...stale.map((name) => remove(below(name))),
         ...nodesOf(leader).map(({ label, data }) => create(below(label), data, this.#acl, 'ephemeral-sequential')),
       ]),
@@ -59,7 +59,7 @@ export class LeaderPath {
     try {
       return { name, ...(await this.#connection.ask(getData(`${this.#path}/${name}`))) };
     } catch (error) {
-      if (Refusal.is(error, 'NOAUTH')) return { name, data: Buffer.alloc(0), owner: 0n };
+      if (ZooKeeperError.is(error, 'NOAUTH')) return { name, data: Buffer.alloc(0), owner: 0n };
       throw error;
     }
   }
@@ -72,8 +72,8 @@ export class LeaderPath {
     try {
       await this.#connection.ask(create(path, Buffer.alloc(0), this.#acl, 'persistent'));
     } catch (error) {
-      if (Refusal.is(error, 'NODEEXISTS')) return;
-      if (!Refusal.is(error, 'NONODE') || !mayLackParent || path === '/') throw error;
+      if (ZooKeeperError.is(error, 'NODEEXISTS')) return;
+      if (!ZooKeeperError.is(error, 'NONODE') || !mayLackParent || path === '/') throw error;
       await this.#make(posix.dirname(path));
       await this.#make(path, false);
     }

@@ -19,14 +19,14 @@ export interface Contender {
   readonly owner: bigint;
 }
 
-export interface Found {
+export interface PathContents {
   /** The data of the path itself. */
   readonly mark: Buffer;
   /** The children, by ascending sequence number. */
   readonly contenders: readonly Contender[];
 }
 
-export type Verdict =
+export type AnnouncementDecision =
   /** This leader is announced. `rival` is a foreign master with a higher sequence number, which would lead next. */
   | { readonly kind: 'announced'; readonly rival?: string | undefined }
   | { readonly kind: 'foreign'; readonly rival: string }
@@ -48,7 +48,7 @@ export function nodesOf({ masterInfo }: Leader): readonly { readonly label: stri
 }
 
 /** Builds the marker, which ties the znodes with this master id to a cluster and term. */
-export function markOf({ clusterId, term, masterInfo }: Leader): Buffer {
+export function markerOf({ clusterId, term, masterInfo }: Leader): Buffer {
   return Buffer.from(JSON.stringify({ cluster_id: clusterId, term, master_id: masterInfo.id }));
 }
 
@@ -58,7 +58,7 @@ export function contendersAmong(children: readonly string[]): readonly string[] 
   return children.filter((name) => NUMBER.test(name)).sort((a, b) => numberOf(a) - numberOf(b));
 }
 
-export function judge({ mark, contenders }: Found, leader: Leader, sessionId: bigint): Verdict {
+export function decideAnnouncement({ mark, contenders }: PathContents, leader: Leader, sessionId: bigint): AnnouncementDecision {
   const marked = readMark(mark, leader.clusterId);
   const isOfMarked = (node: Contender) => marked !== undefined && infoOf(node)?.id === marked.masterId;
   const isOwn = (node: Contender) => node.owner === sessionId || infoOf(node)?.id === leader.masterInfo.id;
@@ -71,7 +71,7 @@ export function judge({ mark, contenders }: Found, leader: Leader, sessionId: bi
     return node?.owner === sessionId && node.name.startsWith(label) && node.data.equals(data);
   });
   if (stranger !== undefined) return { kind: isFirst ? 'announced' : 'foreign', rival: describe(stranger) };
-  if (isFirst && contenders.length === wanted.length && mark.equals(markOf(leader))) return { kind: 'announced' };
+  if (isFirst && contenders.length === wanted.length && mark.equals(markerOf(leader))) return { kind: 'announced' };
   return { kind: 'write', stale: contenders.map(({ name }) => name) };
 }
 

@@ -3,13 +3,13 @@
  */
 import { bool, int, type JuteReader, long, record, sized, vector } from './jute.js';
 
-export interface Request<Answer> {
+export interface Request<Result> {
   readonly type: number;
   /** The fixed xid, for request types that have one. */
   readonly xid?: number;
   readonly body: Buffer;
-  /** Decodes the response. May throw `Refusal`. */
-  read(answer: JuteReader): Answer;
+  /** Decodes the response. May throw `ZooKeeperError`. */
+  read(response: JuteReader): Result;
 }
 
 const TYPE = {
@@ -44,20 +44,20 @@ const CODES = {
   [-125]: 'QUOTAEXCEEDED',
 } as const;
 
-type RefusalName = (typeof CODES)[keyof typeof CODES];
+type ErrorName = (typeof CODES)[keyof typeof CODES];
 
 /** An error code returned by the ZooKeeper server. */
-export class Refusal extends Error {
-  readonly #name: RefusalName | undefined;
+export class ZooKeeperError extends Error {
+  readonly #name: ErrorName | undefined;
 
   constructor(code: number) {
-    const name = (CODES as Readonly<Record<number, RefusalName>>)[code];
+    const name = (CODES as Readonly<Record<number, ErrorName>>)[code];
     super(`ZooKeeper answers ${name ?? `with the error ${code}`}`);
     this.#name = name;
   }
 
-  static is(error: unknown, ...names: readonly RefusalName[]): boolean {
-    return error instanceof Refusal && names.some((name) => name === error.#name);
+  static is(error: unknown, ...names: readonly ErrorName[]): boolean {
+    return error instanceof ZooKeeperError && names.some((name) => name === error.#name);
   }
 }
 
@@ -79,9 +79,9 @@ export function connectPacket(timeoutMs: number, session: Session | undefined): 
 }
 
 /** Decodes the connect response. Returns undefined if the session has expired. */
-export function readSession(answer: JuteReader): Session | undefined {
-  const _protocolVersion = answer.int();
-  const session = { timeoutMs: answer.int(), id: answer.long(), password: answer.bytes() };
+export function readSession(response: JuteReader): Session | undefined {
+  const _protocolVersion = response.int();
+  const session = { timeoutMs: response.int(), id: response.long(), password: response.bytes() };
   return session.timeoutMs > 0 ? session : undefined;
 }
 
@@ -113,24 +113,24 @@ export interface NodeContent {
  * Reads version and owner from a Stat. It skips two zxids and two times, the child and ACL versions, and two lengths
  * and a zxid.
  */
-function readStat(answer: JuteReader): Omit<NodeContent, 'data'> {
-  answer.skip(32);
-  const version = answer.int();
-  answer.skip(8);
-  const owner = answer.long();
-  answer.skip(16);
+function readStat(response: JuteReader): Omit<NodeContent, 'data'> {
+  response.skip(32);
+  const version = response.int();
+  response.skip(8);
+  const owner = response.long();
+  response.skip(16);
   return { version, owner };
 }
 
 /** Reads a znode and sets a one-shot watch. */
 export function getData(path: string): Request<NodeContent> {
-  const read = (answer: JuteReader) => ({ data: answer.bytes(), ...readStat(answer) });
+  const read = (response: JuteReader) => ({ data: response.bytes(), ...readStat(response) });
   return { type: TYPE.getData, body: record(sized(path), bool(true)), read };
 }
 
 /** Lists a znode's children and sets a one-shot watch. */
 export function getChildren(path: string): Request<readonly string[]> {
-  return { type: TYPE.getChildren, body: record(sized(path), bool(true)), read: (answer) => answer.texts() };
+  return { type: TYPE.getChildren, body: record(sized(path), bool(true)), read: (response) => response.texts() };
 }
 
 const MODES = { persistent: 0, 'ephemeral-sequential': 3 } as const;
@@ -146,7 +146,7 @@ export type Acl = keyof typeof ACLS;
 
 export function create(path: string, data: Uint8Array, acl: Acl, mode: keyof typeof MODES): Request<string> {
   const body = record(sized(path), sized(data), ACLS[acl], int(MODES[mode]));
-  return { type: TYPE.create, body, read: (answer) => answer.text() };
+  return { type: TYPE.create, body, read: (response) => response.text() };
 }
 
 /** BADVERSION unless the node is still at `version`. */
@@ -166,13 +166,13 @@ export function transaction(changes: readonly Request<unknown>[]): Request<void>
   return {
     type: TYPE.multi,
     body: record(...parts, header(-1, true)),
-    read: (answer) => {
+    read: (response) => {
       for (const change of changes) {
-        const [type, _isEnd, code] = [answer.int(), answer.bool(), answer.int()];
+        const [type, _isEnd, code] = [response.int(), response.bool(), response.int()];
         // In a failed transaction every result is an error, with code 0 for those before the failing operation.
-        if (code !== 0) throw new Refusal(code);
-        if (type === TYPE.error) answer.int();
-        else change.read(answer);
+        if (code !== 0) throw new ZooKeeperError(code);
+        if (type === TYPE.error) response.int();
+        else change.read(response);
       }
     },
   };

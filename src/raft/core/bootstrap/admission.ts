@@ -53,7 +53,7 @@ export function createAdmission(options: AdmissionOptions): Admission {
   return new AdmissionMachine(options);
 }
 
-type Question = Extract<AdmissionEvent, { readonly kind: 'add' | 'remove' }>;
+type OperatorEvent = Extract<AdmissionEvent, { readonly kind: 'add' | 'remove' }>;
 
 type Request = { readonly requestId: RequestId; readonly deadlineMs: number } & (
   | { readonly kind: 'add'; readonly peer: Peer }
@@ -76,7 +76,7 @@ class AdmissionMachine implements Admission {
    */
   #firstHeardMs = new Map<MemberId, number>();
   /** Operator requests whose validation is waiting for a committed configuration. */
-  #asked: Question[] = [];
+  #unvalidated: OperatorEvent[] = [];
   #requests: Request[] = [];
   /** The membership change that is pending in the Raft core. */
   #change: readonly MembershipChange[] | undefined;
@@ -113,7 +113,7 @@ class AdmissionMachine implements Admission {
   #handle(event: AdmissionEvent): void {
     switch (event.kind) {
       case 'introduction':
-        if (event.introduction.member.id !== this.#options.member.id) this.#peers.meet(event.introduction, this.#nowMs);
+        if (event.introduction.member.id !== this.#options.member.id) this.#peers.record(event.introduction, this.#nowMs);
         return;
       case 'disconnected':
         this.#peers.forget(event.id);
@@ -124,11 +124,11 @@ class AdmissionMachine implements Admission {
         return;
       case 'followers':
         this.#commit = event.commit;
-        this.#follow(event.followers);
+        this.#updateFollowers(event.followers);
         return;
       case 'add':
       case 'remove':
-        if (this.#asked.length < this.#options.maxRequests) this.#asked.push(event);
+        if (this.#unvalidated.length < this.#options.maxRequests) this.#unvalidated.push(event);
         else this.#answer(event.requestId, TOO_MANY);
         return;
       case 'changed':
@@ -140,7 +140,7 @@ class AdmissionMachine implements Admission {
         return;
       case 'deposed':
         this.#isDeposed = true;
-        for (const { requestId } of [...this.#asked, ...this.#requests])
+        for (const { requestId } of [...this.#unvalidated, ...this.#requests])
           this.#answer(
             requestId,
             reject(
@@ -148,7 +148,7 @@ class AdmissionMachine implements Admission {
               "another master leads now; 'mesoctl master list' shows what was done, then ask again",
             ),
           );
-        this.#asked = [];
+        this.#unvalidated = [];
         this.#requests = [];
         return;
       case 'tick':
@@ -158,15 +158,15 @@ class AdmissionMachine implements Admission {
     }
   }
 
-  #follow(followers: Followers): void {
+  #updateFollowers(followers: Followers): void {
     this.#followers = followers;
     const first = this.#firstHeardMs;
     this.#firstHeardMs = new Map([...followers].map(([id, { heardMs }]) => [id, first.get(id) ?? heardMs]));
   }
 
-  #judgeRequest(question: Question): void {
-    if (question.kind === 'add') this.#handleAdd(question.requestId, question.peer);
-    else this.#handleRemove(question.requestId, question.name);
+  #validateRequest(operatorEvent: OperatorEvent): void {
+    if (operatorEvent.kind === 'add') this.#handleAdd(operatorEvent.requestId, operatorEvent.peer);
+    else this.#handleRemove(operatorEvent.requestId, operatorEvent.name);
   }
 
   #handleAdd(requestId: RequestId, peer: Peer): void {
@@ -196,9 +196,9 @@ class AdmissionMachine implements Admission {
       this.#answer(requestId, reject('conflict', `${name} is the only voter; add another master before it leaves`));
       return;
     }
-    const fault = this.#majorityFault(member);
-    if (fault !== undefined) {
-      this.#answer(requestId, fault);
+    const error = this.#validateRemoval(member);
+    if (error !== undefined) {
+      this.#answer(requestId, error);
       return;
     }
     this.#admitRequest({ kind: 'remove', requestId, name, id: member.id, deadlineMs: this.#deadlineMs });
@@ -208,11 +208,11 @@ class AdmissionMachine implements Admission {
    * Rejects a removal if the remaining voters would have no reachable majority. No later membership change could repair
    * that.
    */
-  #majorityFault({ id: leaving, name }: Pick<Member, 'id' | 'name'>): Rejection | undefined {
+  #validateRemoval({ id: leaving, name }: Pick<Member, 'id' | 'name'>): Rejection | undefined {
     const { voters } = this.#configuration;
     const remaining = voters.filter((id) => id !== leaving);
     if (remaining.length === voters.length) return undefined;
-    const dead = remaining.filter((id) => !this.#isInTouch(id));
+    const dead = remaining.filter((id) => !this.#isReachable(id));
     if (remaining.length - dead.length > remaining.length / 2) return undefined;
     const names = dead.map((id) => this.#nameOf(id)).sort();
     const text = `without ${name} there would be no majority: ${names.join(', ')} cannot be reached; start or remove that first`;
@@ -245,14 +245,14 @@ class AdmissionMachine implements Admission {
 
   #advance(): void {
     const isCommitted = this.#configurationIndex <= this.#commit;
-    const isSettled = this.#change === undefined && isCommitted && !isJoint(this.#configuration);
-    if (isSettled) {
+    const isStable = this.#change === undefined && isCommitted && !isJoint(this.#configuration);
+    if (isStable) {
       this.#answerDone();
-      for (const question of this.#asked.splice(0)) this.#judgeRequest(question);
+      for (const operatorEvent of this.#unvalidated.splice(0)) this.#validateRequest(operatorEvent);
     }
-    this.#answerLate();
-    for (const peer of [...this.#peers.all()]) this.#greet(peer, isSettled);
-    if (!isSettled || this.#nowMs < this.#retryAtMs) return;
+    this.#expireRequests();
+    for (const peer of [...this.#peers.all()]) this.#admitOrRefuse(peer, isStable);
+    if (!isStable || this.#nowMs < this.#retryAtMs) return;
     this.#change =
       this.#nextRemoval() ?? this.#nextNewcomer() ?? this.#nextDescription() ?? this.#nextPromotion() ?? undefined;
     if (this.#change !== undefined)
@@ -271,7 +271,7 @@ class AdmissionMachine implements Admission {
     });
   }
 
-  #answerLate(): void {
+  #expireRequests(): void {
     this.#requests = this.#requests.filter((request) => {
       if (this.#nowMs < request.deadlineMs) return true;
       this.#answer(request.requestId, reject('timeout', this.#missingFor(request)));
@@ -289,7 +289,7 @@ class AdmissionMachine implements Admission {
   }
 
   /** Sends `admit` to a learner that has not started Raft yet, or `refuse` to a peer that cannot join. */
-  #greet(peer: KnownPeer, isSettled: boolean): void {
+  #admitOrRefuse(peer: KnownPeer, isStable: boolean): void {
     const { member, standing, clusterId } = peer.introduction;
     const hasBegun = standing === 'member';
     if (hasBegun && clusterId !== this.#options.clusterId)
@@ -298,16 +298,16 @@ class AdmissionMachine implements Admission {
         'wrong-cluster',
         `${member.name} is in cluster ${clusterId}, this is ${this.#options.clusterId}`,
       );
-    else if (!isSettled) return;
+    else if (!isStable) return;
     else if (this.#configuration.learners.includes(member.id)) {
-      if (!hasBegun) this.#tell(peer, { kind: 'admit', clusterId: this.#options.clusterId });
+      if (!hasBegun) this.#sendThrottled(peer, { kind: 'admit', clusterId: this.#options.clusterId });
     } else if (isMember(this.#configuration, member.id)) return;
     else if (hasBegun) this.#refuse(peer, 'removed', `${member.name} was removed from this cluster`);
-    else this.#judge(peer);
+    else this.#checkNonMember(peer);
   }
 
   /** Refuses an unknown non-member if its name is unexpected or belongs to a live member. */
-  #judge(peer: KnownPeer): void {
+  #checkNonMember(peer: KnownPeer): void {
     const { name } = peer.introduction.member;
     const namesake = this.#configuration.members.find((member) => member.name === name);
     if (namesake === undefined) {
@@ -315,7 +315,7 @@ class AdmissionMachine implements Admission {
         this.#refuse(peer, 'not-expected', `no master named ${name} is expected here`);
       return;
     }
-    if (this.#isAliveBeside(namesake.id, peer))
+    if (this.#isLiveDuplicate(namesake.id, peer))
       this.#refuse(peer, 'name-in-use', `another master named ${name} is running at ${namesake.address}`);
   }
 
@@ -323,7 +323,7 @@ class AdmissionMachine implements Admission {
    * Whether member `id` is running at the same time as the new peer with its name, rather than being a stale
    * connection.
    */
-  #isAliveBeside(id: MemberId, { metMs }: KnownPeer): boolean {
+  #isLiveDuplicate(id: MemberId, { metMs }: KnownPeer): boolean {
     const { electionMaxMs, duplicateMs } = this.#options.timing;
     if (id === this.#options.member.id) return true;
     const heardMs = this.#followers.get(id)?.heardMs ?? Number.NEGATIVE_INFINITY;
@@ -334,10 +334,10 @@ class AdmissionMachine implements Admission {
   #nextRemoval(): readonly MembershipChange[] | undefined {
     for (const request of this.#requests) {
       if (request.kind !== 'remove') continue;
-      const fault = this.#majorityFault(request);
-      if (fault === undefined) return [{ kind: 'remove', id: request.id }];
+      const error = this.#validateRemoval(request);
+      if (error === undefined) return [{ kind: 'remove', id: request.id }];
       this.#requests = this.#requests.filter((other) => other !== request);
-      this.#answer(request.requestId, fault);
+      this.#answer(request.requestId, error);
     }
     return undefined;
   }
@@ -349,7 +349,7 @@ class AdmissionMachine implements Admission {
       if (standing === 'member' || isMember(this.#configuration, member.id)) continue;
       const namesake = this.#configuration.members.find(({ name }) => name === member.name);
       if (namesake !== undefined) {
-        if (!this.#lives(namesake.id))
+        if (!this.#mayBeAlive(namesake.id))
           return [
             { kind: 'remove', id: namesake.id },
             { kind: 'add-learner', member },
@@ -409,12 +409,12 @@ class AdmissionMachine implements Admission {
   }
 
   /** Whether the member is both connected and has responded recently. */
-  #isInTouch(id: MemberId): boolean {
+  #isReachable(id: MemberId): boolean {
     return id === this.#options.member.id || (this.#peers.find(id) !== undefined && this.#isHeard(id));
   }
 
   /** Whether the member is connected or has responded recently. */
-  #lives(id: MemberId): boolean {
+  #mayBeAlive(id: MemberId): boolean {
     return id === this.#options.member.id || this.#peers.find(id) !== undefined || this.#isHeard(id);
   }
 
@@ -432,10 +432,10 @@ class AdmissionMachine implements Admission {
   #refuse(peer: KnownPeer, code: RefuseCode, message: string): void {
     const knownMs = this.#nowMs - peer.standingMs;
     if (code !== 'wrong-cluster' && knownMs < this.#options.timing.electionMaxMs) return;
-    this.#tell(peer, { kind: 'refuse', code, message });
+    this.#sendThrottled(peer, { kind: 'refuse', code, message });
   }
 
-  #tell(peer: KnownPeer, message: Extract<AdmissionEffect, { kind: 'send' }>['message']): void {
+  #sendThrottled(peer: KnownPeer, message: Extract<AdmissionEffect, { kind: 'send' }>['message']): void {
     if (this.#nowMs - peer.toldMs < this.#options.timing.retryMs) return;
     peer.toldMs = this.#nowMs;
     this.#effects.push({ type: 'now', kind: 'send', to: peer.introduction.member.id, message });

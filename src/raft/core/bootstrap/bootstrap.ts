@@ -15,22 +15,22 @@ import { present, unreachable } from '../../../base/assert.js';
 import type { Instant } from '../../../base/clock.js';
 import type { Core } from '../../../base/core.js';
 import { type Configuration, EMPTY_CONFIGURATION, isVoter, type Member, type MemberId } from '../configuration.js';
-import { Lookout } from './lookout.js';
-import { coordinatorOf, type KnownPeer, KnownPeers, peersDigest, peersFault } from './peers.js';
-import { Proposal } from './proposal.js';
+import { ClusterDiscovery } from './lookout.js';
+import { coordinatorOf, type KnownPeer, KnownPeers, peersDigest, validatePeers } from './peers.js';
+import { ClusterProposal } from './proposal.js';
 import type {
   BootstrapEffect,
   BootstrapEvent,
   BootstrapMessage,
-  GiveUpCode,
-  Introduction,
+  BootstrapFailureCode,
+  PeerAnnouncement,
   Peer,
-  Standing,
+  BootstrapState,
 } from './protocol.js';
-import { describeOtherPeers, describeTakenName, describeWaiting, type Report, suggestionFor } from './reports.js';
+import { describePeersMismatch, describeTakenName, describeWaiting, type BootstrapLogMessage, suggestionFor } from './reports.js';
 
 /** Time without admission after which a warning is logged. A working leader admits a master sooner. */
-const ADMISSION_PATIENCE_MS = 15_000;
+const ADMISSION_WARNING_MS = 15_000;
 
 export interface BootstrapTiming {
   /** Interval for resending unanswered messages, and minimum interval between proposals. */
@@ -50,7 +50,7 @@ export interface BootstrapOptions {
   /** Whether `--join` was given, so that this master waits for a leader to admit it. */
   readonly isJoining: boolean;
   /** The bootstrap state read from disk. */
-  readonly standing: Standing;
+  readonly standing: BootstrapState;
   /** The cluster's initial configuration, if this member's log still starts at index 0. Otherwise empty. */
   readonly first: Configuration;
   readonly features: number;
@@ -63,31 +63,31 @@ export interface BootstrapOptions {
 
 export type Bootstrap = Core<BootstrapEvent, BootstrapEffect> & {
   /** The current, durable status that this member announces to peers. */
-  readonly introduction: Introduction;
+  readonly introduction: PeerAnnouncement;
 };
 
 export function createBootstrap(options: BootstrapOptions): Bootstrap {
-  return new StandingMachine(options);
+  return new BootstrapMachine(options);
 }
 
 /** A bootstrap state that is being persisted, and what to do once it is durable. */
-interface Keeping {
-  readonly standing: Standing;
+interface PendingWrite {
+  readonly standing: BootstrapState;
   readonly configuration: Configuration | undefined;
   readonly answer: { readonly to: MemberId; readonly message: BootstrapMessage } | undefined;
 }
 
-class StandingMachine implements Bootstrap {
+class BootstrapMachine implements Bootstrap {
   readonly #self: Member;
   readonly #options: BootstrapOptions;
   readonly #digest: string | undefined;
   readonly #coordinator: string | undefined;
   readonly #peers = new KnownPeers();
-  readonly #lookout: Lookout;
+  readonly #discovery: ClusterDiscovery;
   /** The last durable bootstrap state. */
-  #standing: Standing;
-  #keeping: Keeping | undefined;
-  #proposal: Proposal | undefined;
+  #standing: BootstrapState;
+  #pendingWrite: PendingWrite | undefined;
+  #proposal: ClusterProposal | undefined;
   #proposedMs = Number.NEGATIVE_INFINITY;
   /** The latest configuration in the log, once this is a member. `#first` is the initial one. */
   #configuration: Configuration;
@@ -106,12 +106,12 @@ class StandingMachine implements Bootstrap {
     this.#configuration = options.first;
     const { peers, timing } = options;
     const listed = (peers ?? []).map(({ name }) => name);
-    this.#lookout = new Lookout(this.#peers, [...listed, options.member.name], timing.quietMs);
+    this.#discovery = new ClusterDiscovery(this.#peers, [...listed, options.member.name], timing.quietMs);
     this.#digest = peers === undefined ? undefined : peersDigest(peers);
     this.#coordinator = peers === undefined ? undefined : coordinatorOf(peers);
   }
 
-  get introduction(): Introduction {
+  get introduction(): PeerAnnouncement {
     const { kind: standing } = this.#standing;
     const clusterId = this.#standing.kind === 'empty' ? undefined : this.#standing.clusterId;
     const { features, apiAddress, version } = this.#options;
@@ -122,18 +122,18 @@ class StandingMachine implements Bootstrap {
     this.#nowMs = now.monotonicMs;
     if (!this.#hasBegun) this.#begin();
     for (const event of events) if (!this.#isOver) this.#handle(event);
-    if (!this.#isOver && this.#keeping === undefined) this.#advance();
+    if (!this.#isOver && this.#pendingWrite === undefined) this.#advance();
     const effects = this.#effects;
     this.#effects = [];
     return effects;
   }
 
   nextDeadlineMs(): number | undefined {
-    if (this.#isOver || this.#keeping !== undefined) return undefined;
+    if (this.#isOver || this.#pendingWrite !== undefined) return undefined;
     const isMember = this.#standing.kind === 'member';
     if (isMember && ![...this.#peers.all()].some((peer) => this.#isMissing(peer))) return undefined;
     const retryMs = this.#nowMs + this.#options.timing.retryMs;
-    const { quietAtMs } = this.#lookout;
+    const { quietAtMs } = this.#discovery;
     return !isMember && quietAtMs > this.#nowMs ? Math.min(retryMs, quietAtMs) : retryMs;
   }
 
@@ -141,22 +141,22 @@ class StandingMachine implements Bootstrap {
 
   #begin(): void {
     this.#hasBegun = true;
-    this.#lookout.begin(this.#nowMs);
+    this.#discovery.begin(this.#nowMs);
     const { peers, isJoining } = this.#options;
     if (this.#standing.kind === 'member') {
       this.#start(this.#standing.clusterId, this.#first);
       return;
     }
     if (peers !== undefined) {
-      const fault = peersFault(peers, this.#self.name);
-      if (fault !== undefined)
-        this.#giveUp('bad-peers', fault, 'use the same --peers on every master, and its own --name on each');
+      const error = validatePeers(peers, this.#self.name);
+      if (error !== undefined)
+        this.#abort('bad-peers', error, 'use the same --peers on every master, and its own --name on each');
       return;
     }
     if (isJoining) return;
     if (this.#standing.kind === 'promised') {
       const others = this.#standing.configuration.members.map(({ name }) => name).join(', ');
-      this.#giveUp(
+      this.#abort(
         'promised',
         `this work directory has agreed to form a cluster of ${others}, and was started without --peers`,
         'start it with the same --peers as before, or with a new --work-dir',
@@ -167,17 +167,17 @@ class StandingMachine implements Bootstrap {
   #handle(event: BootstrapEvent): void {
     switch (event.kind) {
       case 'introduction':
-        this.#meet(event.introduction);
+        this.#recordPeer(event.introduction);
         return;
       case 'disconnected':
         this.#peers.forget(event.id);
         return;
       case 'message':
-        this.#meet(event.from);
+        this.#recordPeer(event.from);
         if (!this.#isOver) this.#handleMessage(event.from, event.message);
         return;
       case 'standing-kept':
-        this.#handleKept();
+        this.#handlePersisted();
         return;
       case 'configured':
         this.#configuration = event.configuration;
@@ -190,21 +190,21 @@ class StandingMachine implements Bootstrap {
     }
   }
 
-  #meet(introduction: Introduction): void {
+  #recordPeer(introduction: PeerAnnouncement): void {
     if (introduction.member.id === this.#self.id) return;
-    const { introduction: latest } = this.#peers.meet(introduction, this.#nowMs);
-    this.#lookout.meet(latest);
+    const { introduction: latest } = this.#peers.record(introduction, this.#nowMs);
+    this.#discovery.observe(latest);
     const isFounding = this.#standing.kind !== 'member' && latest.standing !== 'member';
     if (!isFounding || this.#digest === undefined || latest.peersDigest === undefined) return;
     if (latest.peersDigest === this.#digest) return;
-    this.#giveUp(
+    this.#abort(
       'different-peers',
       `--peers differ: ${this.#self.name} was started with ${this.#digest}, ${latest.member.name} with ${latest.peersDigest}`,
       'give every master the same --peers and start them again',
     );
   }
 
-  #handleMessage(from: Introduction, message: BootstrapMessage): void {
+  #handleMessage(from: PeerAnnouncement, message: BootstrapMessage): void {
     switch (message.kind) {
       case 'prepare':
         this.#handlePrepare(from, message);
@@ -228,22 +228,22 @@ class StandingMachine implements Bootstrap {
   }
 
   get #mayJoin(): boolean {
-    return this.#standing.kind !== 'member' && this.#keeping === undefined;
+    return this.#standing.kind !== 'member' && this.#pendingWrite === undefined;
   }
 
   get #promised(): string | undefined {
     return this.#standing.kind === 'empty' ? undefined : this.#standing.clusterId;
   }
 
-  #handlePrepare(from: Introduction, prepare: Extract<BootstrapMessage, { kind: 'prepare' }>): void {
+  #handlePrepare(from: PeerAnnouncement, prepare: Extract<BootstrapMessage, { kind: 'prepare' }>): void {
     // Only one write at a time. The coordinator will retry.
-    if (this.#keeping !== undefined) return;
+    if (this.#pendingWrite !== undefined) return;
     const { clusterId, configuration } = prepare;
     const to = from.member.id;
     const granted: BootstrapMessage = { kind: 'promise', clusterId, isGranted: true, promised: clusterId };
     if (this.#standing.kind === 'promised' && this.#standing.clusterId === clusterId) this.#send(to, granted);
     else if (this.#mayPromise(from, prepare))
-      this.#keep({
+      this.#persist({
         standing: { kind: 'promised', clusterId, configuration },
         configuration: undefined,
         answer: { to, message: granted },
@@ -251,9 +251,9 @@ class StandingMachine implements Bootstrap {
     else this.#send(to, { kind: 'promise', clusterId, isGranted: false, promised: this.#promised });
   }
 
-  #mayPromise(from: Introduction, prepare: Extract<BootstrapMessage, { kind: 'prepare' }>): boolean {
+  #mayPromise(from: PeerAnnouncement, prepare: Extract<BootstrapMessage, { kind: 'prepare' }>): boolean {
     const { configuration, replaces } = prepare;
-    if (this.#standing.kind === 'member' || replaces !== this.#promised || this.#lookout.sees()) return false;
+    if (this.#standing.kind === 'member' || replaces !== this.#promised || this.#discovery.sees()) return false;
     const isCoordinator = from.member.name === this.#coordinator && this.#self.name !== this.#coordinator;
     const isAsListed = this.#digest !== undefined && from.peersDigest === this.#digest;
     return (
@@ -261,7 +261,7 @@ class StandingMachine implements Bootstrap {
     );
   }
 
-  #handlePromise(from: Introduction, promise: Extract<BootstrapMessage, { kind: 'promise' }>): void {
+  #handlePromise(from: PeerAnnouncement, promise: Extract<BootstrapMessage, { kind: 'promise' }>): void {
     const { id } = from.member;
     if (this.#proposal?.clusterId !== promise.clusterId) return;
     if (promise.isGranted) this.#proposal.grant(id);
@@ -274,10 +274,10 @@ class StandingMachine implements Bootstrap {
     }
   }
 
-  #handleFound(from: Introduction, found: Extract<BootstrapMessage, { kind: 'found' }>): void {
+  #handleFound(from: PeerAnnouncement, found: Extract<BootstrapMessage, { kind: 'found' }>): void {
     // Ignoring this is safe because the sender retries. A dead member of another cluster may still appear connected for
     // a while.
-    if (!this.#mayJoin || this.#lookout.sees(found.clusterId)) return;
+    if (!this.#mayJoin || this.#discovery.sees(found.clusterId)) return;
     if (this.#standing.kind === 'promised') {
       const { clusterId, configuration } = this.#standing;
       if (clusterId === found.clusterId) {
@@ -300,17 +300,17 @@ class StandingMachine implements Bootstrap {
     });
   }
 
-  #handleRefuse(from: Introduction, { code, message }: Extract<BootstrapMessage, { kind: 'refuse' }>): void {
+  #handleRefuse(from: PeerAnnouncement, { code, message }: Extract<BootstrapMessage, { kind: 'refuse' }>): void {
     const isMember = this.#standing.kind === 'member';
     // A member obeys only a `removed` refusal from its own cluster.
     if (isMember && (code !== 'removed' || from.clusterId !== this.#promised)) return;
     if (!isMember && from.standing !== 'member' && from.peersDigest !== this.#digest) return;
-    this.#giveUp(code, message, suggestionFor(code, this.#self));
+    this.#abort(code, message, suggestionFor(code, this.#self));
   }
 
-  #handleKept(): void {
-    const { standing, configuration, answer } = present(this.#keeping, 'a standing is being kept');
-    this.#keeping = undefined;
+  #handlePersisted(): void {
+    const { standing, configuration, answer } = present(this.#pendingWrite, 'a standing is being kept');
+    this.#pendingWrite = undefined;
     this.#standing = standing;
     this.#effects.push({ type: 'now', kind: 'introduce', introduction: this.introduction });
     if (answer !== undefined) this.#send(answer.to, answer.message);
@@ -324,12 +324,12 @@ class StandingMachine implements Bootstrap {
     else if (this.#options.peers !== undefined) {
       this.#refuseDuplicates(this.#options.peers);
       if (this.#self.name === this.#coordinator) this.#coordinate(this.#options.peers);
-    } else if (!this.#options.isJoining) this.#foundAlone();
-    if (this.#standing.kind !== 'member' && this.#keeping === undefined) this.#reportWaiting();
+    } else if (!this.#options.isJoining) this.#bootstrapAlone();
+    if (this.#standing.kind !== 'member' && this.#pendingWrite === undefined) this.#reportWaiting();
   }
 
-  #foundAlone(): void {
-    if (this.#lookout.sees() || !this.#lookout.hasLooked(this.#nowMs, [])) return;
+  #bootstrapAlone(): void {
+    if (this.#discovery.sees() || !this.#discovery.isQuietPeriodOver(this.#nowMs, [])) return;
     const { id } = this.#self;
     const configuration: Configuration = { members: [this.#self], voters: [id], outgoing: [], learners: [] };
     this.#keepMember(this.#options.newClusterId(), configuration);
@@ -338,26 +338,26 @@ class StandingMachine implements Bootstrap {
   #coordinate(peers: readonly Peer[]): void {
     const others = peers.filter(({ name }) => name !== this.#self.name);
     const known = others.flatMap(({ name }) => this.#peers.named(name));
-    const isValid = !this.#lookout.sees() && known.every((peer) => this.#proposal?.fits(peer));
+    const isValid = !this.#discovery.sees() && known.every((peer) => this.#proposal?.fits(peer));
     if (!isValid) this.#proposal = undefined;
-    const isEverybodyFree =
-      !this.#lookout.sees() &&
+    const areAllPeersFree =
+      !this.#discovery.sees() &&
       known.length === others.length &&
       others.every(({ name }) => this.#peers.named(name).length === 1) &&
       known.every(
         ({ introduction }) => introduction.standing !== 'member' && introduction.peersDigest === this.#digest,
       );
     const { retryMs } = this.#options.timing;
-    const isTime = this.#nowMs - this.#proposedMs >= retryMs && this.#lookout.hasLooked(this.#nowMs, known);
-    if (this.#proposal === undefined && isEverybodyFree && isTime) {
-      this.#proposal = new Proposal(this.#options.newClusterId(), this.#self, known);
+    const isTime = this.#nowMs - this.#proposedMs >= retryMs && this.#discovery.isQuietPeriodOver(this.#nowMs, known);
+    if (this.#proposal === undefined && areAllPeersFree && isTime) {
+      this.#proposal = new ClusterProposal(this.#options.newClusterId(), this.#self, known);
       this.#proposedMs = this.#nowMs;
       for (const peer of known) peer.toldMs = Number.NEGATIVE_INFINITY;
     }
-    if (this.#proposal !== undefined) this.#pursue(this.#proposal, known);
+    if (this.#proposal !== undefined) this.#advanceProposal(this.#proposal, known);
   }
 
-  #pursue(proposal: Proposal, known: readonly KnownPeer[]): void {
+  #advanceProposal(proposal: ClusterProposal, known: readonly KnownPeer[]): void {
     // A peer's status also shows its promise, in case the promise message was lost.
     for (const { introduction } of known)
       if (introduction.clusterId === proposal.clusterId) proposal.grant(introduction.member.id);
@@ -367,7 +367,7 @@ class StandingMachine implements Bootstrap {
     }
     for (const peer of known) {
       const { id } = peer.introduction.member;
-      if (!proposal.hasGranted(id)) this.#tell(peer, () => proposal.prepareFor(id));
+      if (!proposal.hasGranted(id)) this.#sendThrottled(peer, () => proposal.prepareFor(id));
     }
   }
 
@@ -379,7 +379,7 @@ class StandingMachine implements Bootstrap {
   #inviteMissing(): void {
     const clusterId = present(this.#promised, 'a member is in a cluster');
     for (const peer of this.#peers.all())
-      if (this.#isMissing(peer)) this.#tell(peer, () => ({ kind: 'found', clusterId, configuration: this.#first }));
+      if (this.#isMissing(peer)) this.#sendThrottled(peer, () => ({ kind: 'found', clusterId, configuration: this.#first }));
   }
 
   /**
@@ -396,7 +396,7 @@ class StandingMachine implements Bootstrap {
       const message = `another master named ${name} is running at ${first.introduction.member.address}`;
       for (const peer of later)
         if (this.#nowMs - peer.metMs >= this.#options.timing.duplicateMs)
-          this.#tell(peer, () => ({ kind: 'refuse', code: 'name-in-use', message }));
+          this.#sendThrottled(peer, () => ({ kind: 'refuse', code: 'name-in-use', message }));
     }
   }
 
@@ -404,11 +404,11 @@ class StandingMachine implements Bootstrap {
 
   #keepMember(clusterId: string, configuration: Configuration): void {
     this.#proposal = undefined;
-    this.#keep({ standing: { kind: 'member', clusterId }, configuration, answer: undefined });
+    this.#persist({ standing: { kind: 'member', clusterId }, configuration, answer: undefined });
   }
 
-  #keep(keeping: Keeping): void {
-    this.#keeping = keeping;
+  #persist(keeping: PendingWrite): void {
+    this.#pendingWrite = keeping;
     const { standing, configuration } = keeping;
     this.#effects.push({ type: 'persist', kind: 'keep-standing', standing, configuration });
   }
@@ -424,13 +424,13 @@ class StandingMachine implements Bootstrap {
   }
 
   /** Sends a message to the peer at most once per `retryMs`. */
-  #tell(peer: KnownPeer, message: () => BootstrapMessage): void {
+  #sendThrottled(peer: KnownPeer, message: () => BootstrapMessage): void {
     if (this.#nowMs - peer.toldMs < this.#options.timing.retryMs) return;
     peer.toldMs = this.#nowMs;
     this.#send(peer.introduction.member.id, message());
   }
 
-  #giveUp(code: GiveUpCode, message: string, suggestion: string): void {
+  #abort(code: BootstrapFailureCode, message: string, suggestion: string): void {
     this.#isOver = true;
     this.#effects.push({ type: 'now', kind: 'give-up', code, message, suggestion });
   }
@@ -441,20 +441,20 @@ class StandingMachine implements Bootstrap {
 
   #reportCommandLine(): void {
     const { members } = this.#configuration;
-    const report = describeTakenName(this.#self, members) ?? describeOtherPeers(this.#digest, members);
+    const report = describeTakenName(this.#self, members) ?? describePeersMismatch(this.#digest, members);
     if (report !== undefined) this.#report(report);
   }
 
   #reportWaiting(): void {
     const { peers, isJoining } = this.#options;
-    const clusterId = this.#lookout.clusterId;
-    const isLate = this.#lookout.waitedMs(this.#nowMs) >= ADMISSION_PATIENCE_MS;
+    const clusterId = this.#discovery.clusterId;
+    const isLate = this.#discovery.waitedMs(this.#nowMs) >= ADMISSION_WARNING_MS;
     const known = this.#peers;
     this.#report(describeWaiting({ selfName: this.#self.name, peers, isJoining, known, clusterId, isLate }));
   }
 
   /** Logs a report unless it is identical to the previous one. */
-  #report({ level, message, fields }: Report): void {
+  #report({ level, message, fields }: BootstrapLogMessage): void {
     const text = JSON.stringify([message, fields]);
     if (text === this.#reported) return;
     this.#reported = text;

@@ -8,14 +8,14 @@
  * until the process exits.
  */
 import type { KnownPeers } from './peers.js';
-import type { Introduction } from './protocol.js';
+import type { PeerAnnouncement } from './protocol.js';
 
-export class Lookout {
+export class ClusterDiscovery {
   readonly #peers: KnownPeers;
   readonly #listed: ReadonlySet<string>;
   readonly #quietMs: number;
   #begunMs = 0;
-  /** End of the quiet period in monotonic ms, as last computed by `hasLooked`. */
+  /** End of the quiet period in monotonic ms, as last computed by `isQuietPeriodOver`. */
   quietAtMs = Number.NEGATIVE_INFINITY;
   /** Cluster ids announced by members that are not in `--peers`. */
   readonly #seen = new Set<string>();
@@ -31,7 +31,7 @@ export class Lookout {
     this.#begunMs = nowMs;
   }
 
-  meet({ standing, member, clusterId }: Introduction): void {
+  observe({ standing, member, clusterId }: PeerAnnouncement): void {
     if (standing === 'member' && clusterId !== undefined && !this.#listed.has(member.name)) this.#seen.add(clusterId);
   }
 
@@ -55,7 +55,7 @@ export class Lookout {
   }
 
   /** Whether the quiet period has passed since this master started and since each of `others` connected. */
-  hasLooked(nowMs: number, others: readonly { readonly metMs: number }[]): boolean {
+  isQuietPeriodOver(nowMs: number, others: readonly { readonly metMs: number }[]): boolean {
     this.quietAtMs = Math.max(this.#begunMs, ...others.map(({ metMs }) => metMs)) + this.#quietMs;
     return nowMs >= this.quietAtMs;
   }

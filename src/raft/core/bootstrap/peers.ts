@@ -5,10 +5,10 @@
  * one may arrive last.
  */
 import type { MemberId } from '../configuration.js';
-import type { Introduction, Peer, Standing } from './protocol.js';
+import type { PeerAnnouncement, Peer, BootstrapState } from './protocol.js';
 
 export interface KnownPeer {
-  introduction: Introduction;
+  introduction: PeerAnnouncement;
   /** Monotonic time of the peer's first status message since it connected. */
   readonly metMs: number;
   /** Monotonic time at which the peer first announced its current bootstrap state. */
@@ -17,12 +17,12 @@ export interface KnownPeer {
   toldMs: number;
 }
 
-const RANK: Readonly<Record<Standing['kind'], number>> = { empty: 0, promised: 1, member: 2 };
+const RANK: Readonly<Record<BootstrapState['kind'], number>> = { empty: 0, promised: 1, member: 2 };
 
 export class KnownPeers {
   readonly #peers = new Map<MemberId, KnownPeer>();
 
-  meet(introduction: Introduction, nowMs: number): KnownPeer {
+  record(introduction: PeerAnnouncement, nowMs: number): KnownPeer {
     const { id } = introduction.member;
     const known = this.#peers.get(id);
     if (known === undefined) {
@@ -71,7 +71,7 @@ export function coordinatorOf(peers: readonly Peer[]): string | undefined {
 }
 
 /** Checks that `--peers` contains `name` and no duplicates. Returns an error message, or undefined if valid. */
-export function peersFault(peers: readonly Peer[], name: string): string | undefined {
+export function validatePeers(peers: readonly Peer[], name: string): string | undefined {
   const names = peers.map((peer) => peer.name);
   const twice = names.find((one, i) => names.indexOf(one) !== i);
   if (twice !== undefined) return `the name ${twice} is in --peers twice`;

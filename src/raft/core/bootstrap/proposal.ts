@@ -6,7 +6,7 @@ import type { Configuration, Member, MemberId } from '../configuration.js';
 import type { KnownPeer } from './peers.js';
 import type { BootstrapMessage } from './protocol.js';
 
-export class Proposal {
+export class ClusterProposal {
   readonly configuration: Configuration;
   /** What each other member had promised when this was proposed. */
   readonly #replaces: ReadonlyMap<MemberId, string | undefined>;

@@ -11,7 +11,7 @@ import type { MembershipChange, RefusalReason, RequestId } from '../protocol.js'
  * The persisted bootstrap state of a work directory. It only advances from `empty` through `promised` to `member`,
  * although a promise can be replaced.
  */
-export type Standing =
+export type BootstrapState =
   /** The directory has never belonged to a cluster. */
   | { readonly kind: 'empty' }
   /** The directory has promised to join a proposed cluster, which may never form. */
@@ -19,9 +19,9 @@ export type Standing =
   | { readonly kind: 'member'; readonly clusterId: string };
 
 /** The status that a master announces in each peer handshake. The transport resends it whenever it changes. */
-export interface Introduction {
+export interface PeerAnnouncement {
   readonly member: Member;
-  readonly standing: Standing['kind'];
+  readonly standing: BootstrapState['kind'];
   /** The cluster that the master belongs to or has promised to join. */
   readonly clusterId: string | undefined;
   /** The sorted `--peers` list, if given. Masters with different lists never bootstrap a cluster together. */
@@ -94,16 +94,16 @@ export interface Peer {
 }
 
 export type BootstrapEvent =
-  | { readonly kind: 'introduction'; readonly introduction: Introduction }
+  | { readonly kind: 'introduction'; readonly introduction: PeerAnnouncement }
   | { readonly kind: 'disconnected'; readonly id: MemberId }
-  | { readonly kind: 'message'; readonly from: Introduction; readonly message: BootstrapMessage }
+  | { readonly kind: 'message'; readonly from: PeerAnnouncement; readonly message: BootstrapMessage }
   /** The state from the `keep-standing` effect is now durable. */
   | { readonly kind: 'standing-kept' }
   /** The Raft core reports the latest configuration in its log. */
   | { readonly kind: 'configured'; readonly configuration: Configuration }
   | { readonly kind: 'tick' };
 
-export type GiveUpCode =
+export type BootstrapFailureCode =
   | RefuseCode
   /** This master's name is missing from `--peers`, or a name appears twice. */
   | 'bad-peers'
@@ -118,12 +118,12 @@ export type BootstrapEffect =
   | {
       readonly type: 'persist';
       readonly kind: 'keep-standing';
-      readonly standing: Standing;
+      readonly standing: BootstrapState;
       readonly configuration: Configuration | undefined;
     }
   | ({ readonly type: 'now'; readonly kind: 'send' } & AddressedBootstrapMessage)
   /** Announces this member's new status to its peers, ahead of any later message. */
-  | { readonly type: 'now'; readonly kind: 'introduce'; readonly introduction: Introduction }
+  | { readonly type: 'now'; readonly kind: 'introduce'; readonly introduction: PeerAnnouncement }
   /** Starts the Raft core from the state on disk. Emitted once, when the directory is a member. */
   | {
       readonly type: 'now';
@@ -135,7 +135,7 @@ export type BootstrapEffect =
   | {
       readonly type: 'now';
       readonly kind: 'give-up';
-      readonly code: GiveUpCode;
+      readonly code: BootstrapFailureCode;
       readonly message: string;
       readonly suggestion: string;
     }
@@ -155,7 +155,7 @@ export interface LogEffect {
 export type Followers = ReadonlyMap<MemberId, { readonly match: number; readonly heardMs: number }>;
 
 export type AdmissionEvent =
-  | { readonly kind: 'introduction'; readonly introduction: Introduction }
+  | { readonly kind: 'introduction'; readonly introduction: PeerAnnouncement }
   | { readonly kind: 'disconnected'; readonly id: MemberId }
   /** The Raft core reports the latest configuration and its log index. */
   | { readonly kind: 'configured'; readonly configuration: Configuration; readonly index: number }

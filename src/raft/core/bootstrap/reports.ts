@@ -5,15 +5,15 @@
 import { sh } from '../../../base/text/shell-word.js';
 import type { Member } from '../configuration.js';
 import { type KnownPeers, peersDigest } from './peers.js';
-import type { GiveUpCode, Peer } from './protocol.js';
+import type { BootstrapFailureCode, Peer } from './protocol.js';
 
-export interface Report {
+export interface BootstrapLogMessage {
   readonly level: 'info' | 'warn';
   readonly message: string;
   readonly fields: Readonly<Record<string, unknown>>;
 }
 
-export interface Waiting {
+export interface BootstrapWaitState {
   readonly selfName: string;
   readonly peers: readonly Peer[] | undefined;
   readonly isJoining: boolean;
@@ -25,7 +25,7 @@ export interface Waiting {
 }
 
 /** Describes what the master is waiting for. The result is stable while the situation is unchanged. */
-export function describeWaiting({ selfName, peers, isJoining, known, clusterId, isLate }: Waiting): Report {
+export function describeWaiting({ selfName, peers, isJoining, known, clusterId, isLate }: BootstrapWaitState): BootstrapLogMessage {
   if (clusterId !== undefined && isLate)
     return {
       level: 'warn',
@@ -54,7 +54,7 @@ export function describeWaiting({ selfName, peers, isJoining, known, clusterId, 
 }
 
 /** Returns a warning if `--peers` differs from the cluster's configuration, which takes precedence. */
-export function describeOtherPeers(digest: string | undefined, members: readonly Member[]): Report | undefined {
+export function describePeersMismatch(digest: string | undefined, members: readonly Member[]): BootstrapLogMessage | undefined {
   if (digest === undefined || members.length === 0) return undefined;
   // While a member is being replaced, two members have its name.
   const unique = new Map(members.map((member) => [`${member.name}=${member.address}`, member]));
@@ -72,7 +72,7 @@ export function describeOtherPeers(digest: string | undefined, members: readonly
 }
 
 /** Returns a warning if this work directory was started with another member's `--name`. */
-export function describeTakenName({ id, name }: Member, members: readonly Member[]): Report | undefined {
+export function describeTakenName({ id, name }: Member, members: readonly Member[]): BootstrapLogMessage | undefined {
   const known = members.find((member) => member.id === id);
   const namesake = members.find((member) => member.name === name && member.id !== id);
   if (known === undefined || known.name === name || namesake === undefined) return undefined;
@@ -87,7 +87,7 @@ export function describeTakenName({ id, name }: Member, members: readonly Member
   };
 }
 
-export function suggestionFor(code: GiveUpCode, { name, address }: Member): string {
+export function suggestionFor(code: BootstrapFailureCode, { name, address }: Member): string {
   switch (code) {
     case 'name-in-use':
       return 'choose another --name, or stop the other one first';

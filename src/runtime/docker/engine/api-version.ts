@@ -6,13 +6,13 @@ const OLDEST = '1.41';
 /** The newest version whose changelog was reviewed. */
 const NEWEST = '1.55';
 
-export interface SpokenVersions {
+export interface SupportedApiVersions {
   readonly ApiVersion: string;
   readonly MinAPIVersion?: string | undefined;
 }
 
 /** Returns the newest version that both sides support. Throws ENGINE_REFUSED if there is none. */
-export function chooseApiVersion({ ApiVersion: newest, MinAPIVersion: oldest = OLDEST }: SpokenVersions): string {
+export function chooseApiVersion({ ApiVersion: newest, MinAPIVersion: oldest = OLDEST }: SupportedApiVersions): string {
   if (isBefore(newest, OLDEST))
     throw new MesoError(
       'ENGINE_REFUSED',

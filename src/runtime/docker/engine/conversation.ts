@@ -4,11 +4,11 @@ import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { MesoError } from '../../../base/error.js';
 import { formatSpan } from '../../../base/text/format.js';
-import { dialPlace, requestOver } from '../../../net/dial.js';
-import { describePlace, type Place } from '../../../net/place.js';
-import { reasonOf } from '../../reason-of.js';
+import { dialEndpoint, requestOver } from '../../../net/dial.js';
+import { formatSocketEndpoint, type SocketEndpoint } from '../../../net/place.js';
+import { describeSystemError } from '../../reason-of.js';
 
-export interface Question {
+export interface DockerRequestOptions {
   readonly method: 'GET' | 'POST' | 'DELETE';
   readonly path: string;
   readonly query?: Readonly<Record<string, string>> | undefined;
@@ -18,16 +18,16 @@ export interface Question {
   readonly signal?: AbortSignal | undefined;
 }
 
-export class Conversation {
+export class DockerRequest {
   readonly #socket: Socket;
-  readonly #place: Place;
+  readonly #endpoint: SocketEndpoint;
   /** Why this side closed the connection. The resulting read error does not say. */
   #ownReason: unknown;
   #response: IncomingMessage | undefined;
 
-  private constructor(place: Place, signal: AbortSignal | undefined) {
-    this.#place = place;
-    this.#socket = dialPlace(place);
+  private constructor(endpoint: SocketEndpoint, signal: AbortSignal | undefined) {
+    this.#endpoint = endpoint;
+    this.#socket = dialEndpoint(endpoint);
     // Errors reach the caller through the request or response.
     this.#socket.on('error', () => undefined);
     const abort = () => this.#cut(signal?.reason);
@@ -36,18 +36,18 @@ export class Conversation {
   }
 
   /**
-   * Sends the request and resolves when the response headers arrive. `silenceMs` is the idle timeout for headers and
+   * Sends the request and resolves when the response headers arrive. `idleTimeoutMs` is the idle timeout for headers and
    * body.
    */
-  static async begin(place: Place, question: Question, silenceMs: number): Promise<Conversation> {
-    question.signal?.throwIfAborted();
-    const conversation = new Conversation(place, question.signal);
-    conversation.#limitSilence(silenceMs);
+  static async begin(endpoint: SocketEndpoint, options: DockerRequestOptions, idleTimeoutMs: number): Promise<DockerRequest> {
+    options.signal?.throwIfAborted();
+    const call = new DockerRequest(endpoint, options.signal);
+    call.#limitSilence(idleTimeoutMs);
     try {
-      conversation.#response = await conversation.#send(question);
-      return conversation;
+      call.#response = await call.#send(options);
+      return call;
     } catch (error) {
-      throw conversation.#failure(error);
+      throw call.#failure(error);
     }
   }
 
@@ -56,7 +56,7 @@ export class Conversation {
   }
 
   /** Disables the idle timeout, for long-lived streams. */
-  allowSilence(): void {
+  disableIdleTimeout(): void {
     this.#socket.setTimeout(0);
   }
 
@@ -85,7 +85,7 @@ export class Conversation {
 
   /** Transfers the socket to the caller. Valid only after status 101. */
   takeOver(): Duplex {
-    this.allowSilence();
+    this.disableIdleTimeout();
     return this.#socket;
   }
 
@@ -93,9 +93,9 @@ export class Conversation {
     this.#socket.destroy();
   }
 
-  #limitSilence(silenceMs: number): void {
-    const reason = `it says nothing for ${formatSpan(silenceMs)}`;
-    this.#socket.setTimeout(silenceMs, () => this.#cut(new MesoError('ENGINE_AWAY', this.#describe(reason))));
+  #limitSilence(idleTimeoutMs: number): void {
+    const reason = `it says nothing for ${formatSpan(idleTimeoutMs)}`;
+    this.#socket.setTimeout(idleTimeoutMs, () => this.#cut(new MesoError('ENGINE_AWAY', this.#describe(reason))));
   }
 
   #cut(reason: unknown): void {
@@ -103,7 +103,7 @@ export class Conversation {
     this.#socket.destroy();
   }
 
-  #send({ body, headers, method, path, query }: Question): Promise<IncomingMessage> {
+  #send({ body, headers, method, path, query }: DockerRequestOptions): Promise<IncomingMessage> {
     const text = body === undefined ? '' : JSON.stringify(body);
     const parameters = new URLSearchParams(query).toString();
     return new Promise((resolve, reject) => {
@@ -128,10 +128,10 @@ export class Conversation {
   }
 
   #failure(error: unknown): unknown {
-    return this.#ownReason ?? new MesoError('ENGINE_AWAY', this.#describe(reasonOf(error)), { cause: error });
+    return this.#ownReason ?? new MesoError('ENGINE_AWAY', this.#describe(describeSystemError(error)), { cause: error });
   }
 
   #describe(reason: string): string {
-    return `no Docker engine answers at ${describePlace(this.#place)}: ${reason}`;
+    return `no Docker engine answers at ${formatSocketEndpoint(this.#endpoint)}: ${reason}`;
   }
 }

@@ -4,11 +4,11 @@
  */
 import type { Duplex } from 'node:stream';
 import { MesoError } from '../../../base/error.js';
-import type { Place } from '../../../net/place.js';
-import { chooseApiVersion, type SpokenVersions } from './api-version.js';
-import { Conversation, type Question } from './conversation.js';
+import type { SocketEndpoint } from '../../../net/place.js';
+import { chooseApiVersion, type SupportedApiVersions } from './api-version.js';
+import { DockerRequest, type DockerRequestOptions } from './conversation.js';
 import type {
-  Engine,
+  DockerEngine,
   EngineContainer,
   EngineContainerConfig,
   EngineCredentials,
@@ -25,64 +25,64 @@ import { secondsOf } from './log-time.js';
 import { PullProgress } from './pull-progress.js';
 
 /** Idle timeouts of Docker requests. */
-export interface EnginePatience {
+export interface DockerTimeouts {
   /** Timeout of an ordinary request. A busy daemon is slow to start or remove a container. */
   readonly answerMs: number;
   /** Timeout between progress messages of a pull. Docker retries a registry several times. */
   readonly pullMs: number;
 }
 
-const PATIENCE: EnginePatience = { answerMs: 120_000, pullMs: 300_000 };
+const DEFAULT_TIMEOUTS: DockerTimeouts = { answerMs: 120_000, pullMs: 300_000 };
 const MAX_ANSWER_BYTES = 16 << 20;
-const MAX_WORDS = 2000;
-const SAID = 'the Docker engine says: ';
+const MAX_MESSAGE_CHARS = 2000;
+const ERROR_PREFIX = 'the Docker engine says: ';
 const WRONG_VERSION = /client version \S+ is too (old|new)/;
 const UPGRADE = { connection: 'Upgrade', upgrade: 'tcp' };
 const [SWITCHING, UNCHANGED, NOT_FOUND, CONFLICT] = [101, 304, 404, 409];
 
-interface Answer {
+interface DockerResponse {
   readonly status: number;
   /** The parsed body. Undefined if it is empty or the status is not a success. */
   readonly body: unknown;
 }
 
-export class EngineClient implements Engine {
-  readonly #place: Place;
-  readonly #patience: EnginePatience;
+export class DockerEngineClient implements DockerEngine {
+  readonly #endpoint: SocketEndpoint;
+  readonly #timeouts: DockerTimeouts;
   /** Negotiated before the first request, and again if the daemon is replaced. */
   #apiVersion: Promise<string> | undefined;
 
-  constructor(place: Place, patience: EnginePatience = PATIENCE) {
-    this.#place = place;
-    this.#patience = patience;
+  constructor(endpoint: SocketEndpoint, timeout: DockerTimeouts = DEFAULT_TIMEOUTS) {
+    this.#endpoint = endpoint;
+    this.#timeouts = timeout;
   }
 
   async version(): Promise<EngineVersion> {
-    return (await this.#ask({ method: 'GET', path: '/version' })).body as EngineVersion;
+    return (await this.#request({ method: 'GET', path: '/version' })).body as EngineVersion;
   }
 
   async info(): Promise<EngineInfo> {
-    return (await this.#ask({ method: 'GET', path: '/info' })).body as EngineInfo;
+    return (await this.#request({ method: 'GET', path: '/info' })).body as EngineInfo;
   }
 
   async findImage(image: string, signal?: AbortSignal): Promise<EngineImage | undefined> {
     const path = `/images/${encodeURIComponent(image)}/json`;
-    return (await this.#ask({ method: 'GET', path, signal }, NOT_FOUND)).body as EngineImage | undefined;
+    return (await this.#request({ method: 'GET', path, signal }, NOT_FOUND)).body as EngineImage | undefined;
   }
 
   async pull({ credentials, image, onProgress }: EnginePull, signal: AbortSignal): Promise<void> {
-    const question: Question = {
+    const options: DockerRequestOptions = {
       method: 'POST',
       path: '/images/create',
       query: { fromImage: withTag(image) },
       headers: credentials === undefined ? {} : { 'x-registry-auth': encodeCredentials(credentials) },
       signal,
     };
-    const conversation = await this.#begin(question, this.#patience.pullMs).catch((error: unknown) => {
+    const call = await this.#begin(options, this.#timeouts.pullMs).catch((error: unknown) => {
       throw namingImage(error, image);
     });
     const progress = new PullProgress(image);
-    for await (const chunk of conversation.read()) {
+    for await (const chunk of call.read()) {
       progress.push(chunk);
       onProgress?.(progress.sum);
     }
@@ -93,23 +93,23 @@ export class EngineClient implements Engine {
     name: string,
     config: EngineContainerConfig,
   ): Promise<{ readonly Id: string; readonly Warnings: readonly string[] }> {
-    const { body } = await this.#ask({ method: 'POST', path: '/containers/create', query: { name }, body: config });
+    const { body } = await this.#request({ method: 'POST', path: '/containers/create', query: { name }, body: config });
     const { Id, Warnings } = body as { readonly Id: string; readonly Warnings: readonly string[] | null };
     return { Id, Warnings: Warnings ?? [] };
   }
 
   async start(container: string): Promise<void> {
-    await this.#ask({ method: 'POST', path: pathOf(container, '/start') }, UNCHANGED);
+    await this.#request({ method: 'POST', path: pathOf(container, '/start') }, UNCHANGED);
   }
 
   async findContainer(container: string, signal?: AbortSignal): Promise<EngineContainer | undefined> {
-    const { body } = await this.#ask({ method: 'GET', path: pathOf(container, '/json'), signal }, NOT_FOUND);
+    const { body } = await this.#request({ method: 'GET', path: pathOf(container, '/json'), signal }, NOT_FOUND);
     return body as EngineContainer | undefined;
   }
 
   async listContainers(label: string): Promise<readonly { readonly Id: string; readonly Names: readonly string[] }[]> {
     const query = { all: 'true', filters: JSON.stringify({ label: [label] }) };
-    const { body } = await this.#ask({ method: 'GET', path: '/containers/json', query });
+    const { body } = await this.#request({ method: 'GET', path: '/containers/json', query });
     return body as readonly { readonly Id: string; readonly Names: readonly string[] }[];
   }
 
@@ -117,41 +117,41 @@ export class EngineClient implements Engine {
     await this.#waitUntil(container, 'not-running', signal);
   }
 
-  async signal(container: string, signal: number | string, patience?: AbortSignal): Promise<void> {
+  async signal(container: string, signal: number | string, timeout?: AbortSignal): Promise<void> {
     const query = { signal: String(signal) };
-    const question: Question = { method: 'POST', path: pathOf(container, '/kill'), query, signal: patience };
-    await this.#ask(question, NOT_FOUND, CONFLICT);
+    const options: DockerRequestOptions = { method: 'POST', path: pathOf(container, '/kill'), query, signal: timeout };
+    await this.#request(options, NOT_FOUND, CONFLICT);
   }
 
   async remove(container: string): Promise<void> {
     const query = { force: 'true', v: 'true' };
-    const { status } = await this.#ask({ method: 'DELETE', path: pathOf(container), query }, NOT_FOUND, CONFLICT);
+    const { status } = await this.#request({ method: 'DELETE', path: pathOf(container), query }, NOT_FOUND, CONFLICT);
     // A removal is already in progress.
     if (status === CONFLICT) await this.#waitUntil(container, 'removed');
   }
 
   async update(container: string, resources: EngineResources): Promise<void> {
-    await this.#ask({ method: 'POST', path: pathOf(container, '/update'), body: resources });
+    await this.#request({ method: 'POST', path: pathOf(container, '/update'), body: resources });
   }
 
   async stats(container: string, signal?: AbortSignal): Promise<unknown> {
     const query = { stream: 'false', 'one-shot': 'true' };
-    return (await this.#ask({ method: 'GET', path: pathOf(container, '/stats'), query, signal })).body;
+    return (await this.#request({ method: 'GET', path: pathOf(container, '/stats'), query, signal })).body;
   }
 
   async *logs(
     container: string,
-    { hasTerminal, since }: Parameters<Engine['logs']>[1],
+    { hasTerminal, since }: Parameters<DockerEngine['logs']>[1],
     signal: AbortSignal,
   ): AsyncGenerator<EngineLogEntry> {
     const from = since === undefined ? {} : { since: secondsOf(since) };
     const query = { follow: 'true', stdout: 'true', stderr: 'true', timestamps: 'true', ...from };
-    const conversation = await this.#begin(
+    const call = await this.#begin(
       { method: 'GET', path: pathOf(container, '/logs'), query, signal },
-      this.#patience.answerMs,
+      this.#timeouts.answerMs,
     );
-    conversation.allowSilence();
-    yield* (hasTerminal ? readTerminalLog : readFramedLog)(conversation.read());
+    call.disableIdleTimeout();
+    yield* (hasTerminal ? readTerminalLog : readFramedLog)(call.read());
   }
 
   attach(container: string, { hasInput } = { hasInput: true }): Promise<Duplex> {
@@ -160,12 +160,12 @@ export class EngineClient implements Engine {
   }
 
   async resize(container: string, rows: number, columns: number): Promise<void> {
-    await this.#ask({ method: 'POST', path: pathOf(container, '/resize'), query: sizeOf(rows, columns) });
+    await this.#request({ method: 'POST', path: pathOf(container, '/resize'), query: sizeOf(rows, columns) });
   }
 
   async createExec(container: string, exec: EngineExec): Promise<string> {
     const body = { ...exec, AttachStdin: true, AttachStdout: true, AttachStderr: true };
-    const answer = await this.#ask({ method: 'POST', path: pathOf(container, '/exec'), body });
+    const answer = await this.#request({ method: 'POST', path: pathOf(container, '/exec'), body });
     return (answer.body as { readonly Id: string }).Id;
   }
 
@@ -174,51 +174,51 @@ export class EngineClient implements Engine {
   }
 
   async resizeExec(exec: string, rows: number, columns: number): Promise<void> {
-    await this.#ask({ method: 'POST', path: `/exec/${exec}/resize`, query: sizeOf(rows, columns) });
+    await this.#request({ method: 'POST', path: `/exec/${exec}/resize`, query: sizeOf(rows, columns) });
   }
 
   async findExec(
     exec: string,
   ): Promise<{ readonly Running: boolean; readonly ExitCode: number | null; readonly Pid: number } | undefined> {
-    const { body } = await this.#ask({ method: 'GET', path: `/exec/${exec}/json` }, NOT_FOUND);
+    const { body } = await this.#request({ method: 'GET', path: `/exec/${exec}/json` }, NOT_FOUND);
     return body as { readonly Running: boolean; readonly ExitCode: number | null; readonly Pid: number } | undefined;
   }
 
   async #waitUntil(container: string, condition: 'not-running' | 'removed', signal?: AbortSignal): Promise<void> {
-    const question: Question = { method: 'POST', path: pathOf(container, '/wait'), query: { condition }, signal };
-    const conversation = await this.#begin(question, this.#patience.answerMs, NOT_FOUND);
-    conversation.allowSilence();
-    const text = await conversation.readWhole(MAX_ANSWER_BYTES);
+    const options: DockerRequestOptions = { method: 'POST', path: pathOf(container, '/wait'), query: { condition }, signal };
+    const call = await this.#begin(options, this.#timeouts.answerMs, NOT_FOUND);
+    call.disableIdleTimeout();
+    const text = await call.readWhole(MAX_ANSWER_BYTES);
     if (text.trim() === '') throw new MesoError('ENGINE_AWAY', 'the Docker engine ended while a container ran');
   }
 
-  async #takeOver(question: Question): Promise<Duplex> {
-    const conversation = await this.#begin({ ...question, headers: UPGRADE }, this.#patience.answerMs);
-    if (conversation.status === SWITCHING) return conversation.takeOver();
-    conversation.close();
+  async #takeOver(options: DockerRequestOptions): Promise<Duplex> {
+    const call = await this.#begin({ ...options, headers: UPGRADE }, this.#timeouts.answerMs);
+    if (call.status === SWITCHING) return call.takeOver();
+    call.close();
     throw new MesoError('PROTOCOL', 'the Docker engine does not give the streams of a container');
   }
 
   /** Sends a request and parses the response. `expected` lists non-success statuses that are not errors. */
-  async #ask(question: Question, ...expected: readonly number[]): Promise<Answer> {
-    const conversation = await this.#begin(question, this.#patience.answerMs, ...expected);
-    const { status } = conversation;
-    const text = await conversation.readWhole(MAX_ANSWER_BYTES);
+  async #request(options: DockerRequestOptions, ...expected: readonly number[]): Promise<DockerResponse> {
+    const call = await this.#begin(options, this.#timeouts.answerMs, ...expected);
+    const { status } = call;
+    const text = await call.readWhole(MAX_ANSWER_BYTES);
     return { status, body: expected.includes(status) || text === '' ? undefined : parseAnswer(text) };
   }
 
-  async #begin(question: Question, silenceMs: number, ...expected: readonly number[]): Promise<Conversation> {
+  async #begin(options: DockerRequestOptions, silenceMs: number, ...expected: readonly number[]): Promise<DockerRequest> {
     this.#apiVersion ??= this.#negotiate();
-    const version = await untilAborted(this.#apiVersion, question.signal);
-    const path = `/v${version}${question.path}`;
-    const conversation = await Conversation.begin(this.#place, { ...question, path }, silenceMs);
-    const { status } = conversation;
-    if (status === SWITCHING || (status >= 200 && status < 300) || expected.includes(status)) return conversation;
-    const words = wordsOf(await conversation.readWhole(MAX_ANSWER_BYTES));
+    const version = await untilAborted(this.#apiVersion, options.signal);
+    const path = `/v${version}${options.path}`;
+    const call = await DockerRequest.begin(this.#endpoint, { ...options, path }, silenceMs);
+    const { status } = call;
+    if (status === SWITCHING || (status >= 200 && status < 300) || expected.includes(status)) return call;
+    const words = errorMessageOf(await call.readWhole(MAX_ANSWER_BYTES));
     // Docker rejects a version before it acts, so a retry is safe.
     if (WRONG_VERSION.test(words) && (await this.#hasOtherVersion(version)))
-      return this.#begin(question, silenceMs, ...expected);
-    throw new MesoError('ENGINE_REFUSED', `${SAID}${words}`, { details: { status } });
+      return this.#begin(options, silenceMs, ...expected);
+    throw new MesoError('ENGINE_REFUSED', `${ERROR_PREFIX}${words}`, { details: { status } });
   }
 
   async #hasOtherVersion(version: string): Promise<boolean> {
@@ -228,9 +228,9 @@ export class EngineClient implements Engine {
 
   async #negotiate(): Promise<string> {
     try {
-      const question: Question = { method: 'GET', path: '/version' };
-      const conversation = await Conversation.begin(this.#place, question, this.#patience.answerMs);
-      return chooseApiVersion(parseAnswer(await conversation.readWhole(MAX_ANSWER_BYTES)) as SpokenVersions);
+      const options: DockerRequestOptions = { method: 'GET', path: '/version' };
+      const call = await DockerRequest.begin(this.#endpoint, options, this.#timeouts.answerMs);
+      return chooseApiVersion(parseAnswer(await call.readWhole(MAX_ANSWER_BYTES)) as SupportedApiVersions);
     } catch (error) {
       this.#apiVersion = undefined;
       throw error;
@@ -242,7 +242,7 @@ export class EngineClient implements Engine {
 function namingImage(error: unknown, image: string): unknown {
   const isSaid = error instanceof MesoError && error.code === 'ENGINE_REFUSED' && !error.message.includes(image);
   if (!isSaid) return error;
-  const message = error.message.replace(SAID, `the Docker engine cannot pull ${image}: `);
+  const message = error.message.replace(ERROR_PREFIX, `the Docker engine cannot pull ${image}: `);
   return new MesoError(error.code, message, { cause: error, details: error.details });
 }
 
@@ -286,7 +286,7 @@ function parseAnswer(text: string): unknown {
   }
 }
 
-function wordsOf(text: string): string {
+function errorMessageOf(text: string): string {
   try {
     const { message } = JSON.parse(text) as { readonly message?: unknown };
     return shorten(typeof message === 'string' ? message : text);
@@ -297,5 +297,5 @@ function wordsOf(text: string): string {
 
 function shorten(text: string): string {
   const words = text.replaceAll(/\s+/g, ' ').trim();
-  return words.length > MAX_WORDS ? `${words.slice(0, MAX_WORDS)}...` : words;
+  return words.length > MAX_MESSAGE_CHARS ? `${words.slice(0, MAX_MESSAGE_CHARS)}...` : words;
 }

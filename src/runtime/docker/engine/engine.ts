@@ -163,7 +163,7 @@ export interface EngineExec {
   readonly Tty: boolean;
 }
 
-export interface Engine {
+export interface DockerEngine {
   version(): Promise<EngineVersion>;
   info(): Promise<EngineInfo>;
 
@@ -184,7 +184,7 @@ export interface Engine {
   /** Waits without a timeout until the container has stopped or is gone. Rejects if Docker becomes unavailable. */
   waitForEnd(container: string, signal: AbortSignal): Promise<void>;
   /** Sends a signal by number or name (SIGQUIT, SIGRTMIN+3). Ignores stopped and missing containers. */
-  signal(container: string, signal: number | string, patience?: AbortSignal): Promise<void>;
+  signal(container: string, signal: number | string, timeout?: AbortSignal): Promise<void>;
   /** Kills and removes a container with its anonymous volumes. Succeeds if it does not exist. */
   remove(container: string): Promise<void>;
   update(container: string, resources: EngineResources): Promise<void>;

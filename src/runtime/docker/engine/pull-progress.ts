@@ -2,7 +2,7 @@
 import { MesoError } from '../../../base/error.js';
 import type { EnginePull } from './engine.js';
 
-interface PullNews {
+interface PullEvent {
   readonly id?: string;
   readonly status?: string;
   readonly progressDetail?: { readonly current?: number; readonly total?: number };
@@ -41,7 +41,7 @@ export class PullProgress {
     const lines = `${this.#rest}${text}`.split('\n');
     this.#rest = lines.pop() ?? '';
     if (this.#rest.length > MAX_LINE_CHARS) throw new MesoError('PROTOCOL', 'the Docker engine sends endless lines');
-    for (const line of lines) this.#hear(line);
+    for (const line of lines) this.#handleLine(line);
   }
 
   get sum(): Parameters<NonNullable<EnginePull['onProgress']>>[0] {
@@ -54,16 +54,16 @@ export class PullProgress {
     };
   }
 
-  #hear(line: string): void {
+  #handleLine(line: string): void {
     if (line.trim() === '') return;
-    const news = parseNews(line);
-    const complaint = news.errorDetail?.message ?? news.error;
-    if (complaint !== undefined)
-      throw new MesoError('ENGINE_REFUSED', `the Docker engine cannot pull ${this.image}: ${complaint}`);
-    if (news.id !== undefined) this.#note(news.id, news);
+    const event = parseEvent(line);
+    const failure = event.errorDetail?.message ?? event.error;
+    if (failure !== undefined)
+      throw new MesoError('ENGINE_REFUSED', `the Docker engine cannot pull ${this.image}: ${failure}`);
+    if (event.id !== undefined) this.#note(event.id, event);
   }
 
-  #note(id: string, { progressDetail: detail, status }: PullNews): void {
+  #note(id: string, { progressDetail: detail, status }: PullEvent): void {
     const known = this.#layers.get(id);
     if (status === 'Pulling fs layer') this.#layers.set(id, { bytes: 0, totalBytes: undefined });
     else if (status === 'Downloading')
@@ -76,10 +76,10 @@ export class PullProgress {
   }
 }
 
-function parseNews(line: string): PullNews {
+function parseEvent(line: string): PullEvent {
   try {
-    const news: unknown = JSON.parse(line);
-    if (typeof news === 'object' && news !== null) return news;
+    const event: unknown = JSON.parse(line);
+    if (typeof event === 'object' && event !== null) return event;
   } catch {
     // The error below covers invalid JSON too.
   }

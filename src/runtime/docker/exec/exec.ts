@@ -12,15 +12,15 @@ import type { ContainerSpec, ContainerTermination } from '../../containerizer.js
 import { deferred } from '../../deferred.js';
 import type { ContainerStreams } from '../../streams/container-streams.js';
 import type { ContainerInit } from '../container-init.js';
-import type { Engine } from '../engine/engine.js';
+import type { DockerEngine } from '../engine/engine.js';
 import { waitStatusOf } from '../exit-status.js';
 import { LogFile, type LogFileOptions, openSandbox } from '../output/log-file.js';
 import { ProgramConnection } from '../streams/program-connection.js';
-import { Window } from '../streams/window.js';
+import { TerminalResizer } from '../streams/window.js';
 import { markOf, signalMarked } from './marked-processes.js';
 import { signalInside } from './signal-inside.js';
 
-export type ExecEngine = Pick<Engine, 'createExec' | 'findExec' | 'resizeExec' | 'startExec'>;
+export type ExecEngine = Pick<DockerEngine, 'createExec' | 'findExec' | 'resizeExec' | 'startExec'>;
 
 export interface ExecOptions extends Omit<LogFileOptions, 'owner'> {
   readonly engine: ExecEngine;
@@ -30,8 +30,8 @@ export interface ExecOptions extends Omit<LogFileOptions, 'owner'> {
 const SIGKILL = 9;
 const SANDBOX_MODE = 0o750;
 /** Initial interval for polling the exit status. */
-const FIRST_LOOK_MS = 10;
-const MAX_LOOK_MS = 2_000;
+const FIRST_POLL_MS = 10;
+const MAX_POLL_MS = 2_000;
 const FIRST_KILL_MS = 20;
 const MAX_KILL_MS = 1_000;
 
@@ -39,7 +39,7 @@ export class Exec {
   readonly ended: Promise<ContainerTermination>;
   readonly #end = deferred<ContainerTermination>();
   readonly #connection = deferred<ProgramConnection>();
-  readonly #window: Window;
+  readonly #window: TerminalResizer;
   readonly #mark: string;
   #id = '';
   #isUnwanted = false;
@@ -52,7 +52,7 @@ export class Exec {
   ) {
     this.ended = this.#end.promise;
     this.#mark = markOf(spec.joins, spec.containerId);
-    this.#window = new Window((rows, columns) => options.engine.resizeExec(this.#id, rows, columns));
+    this.#window = new TerminalResizer((rows, columns) => options.engine.resizeExec(this.#id, rows, columns));
     this.#connection.promise.catch(() => undefined);
   }
 
@@ -170,7 +170,7 @@ export class Exec {
 
   /** Polls for the exit code after the output has closed. Returns undefined if Docker does not know it. */
   async #findExitCode(): Promise<number | undefined> {
-    for (let pauseMs = FIRST_LOOK_MS; ; pauseMs = Math.min(MAX_LOOK_MS, 2 * pauseMs)) {
+    for (let pauseMs = FIRST_POLL_MS; ; pauseMs = Math.min(MAX_POLL_MS, 2 * pauseMs)) {
       const found = await this.options.engine.findExec(this.#id).catch(() => 'unknown' as const);
       if (found === undefined) return undefined;
       if (found !== 'unknown' && !found.Running) return found.ExitCode ?? undefined;

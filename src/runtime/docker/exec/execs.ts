@@ -15,7 +15,7 @@ export interface ExecsOptions extends ExecOptions {
   readonly events: ContainerizerEvents;
 }
 
-export class Execs {
+export class DockerExecManager {
   readonly #options: ExecsOptions;
   readonly #execs = new Map<string, Exec>();
 
@@ -69,7 +69,7 @@ export class Execs {
   /**
    * Kills exec processes left from before an agent restart. `hosts` holds the running containers by Mesos container id.
    */
-  async endLeft(hosts: ReadonlyMap<string, ContainerInit>): Promise<void> {
+  async killOrphans(hosts: ReadonlyMap<string, ContainerInit>): Promise<void> {
     if (hosts.size > 0)
       await signalMarked(
         [...hosts.values()],

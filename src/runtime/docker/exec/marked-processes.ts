@@ -5,8 +5,8 @@
  */
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { sendToAll } from '../../process/send-signal.js';
-import { processesInTurns } from '../../process-tree.js';
+import { sendSignalToAll } from '../../process/send-signal.js';
+import { pidBatches } from '../../process-tree.js';
 import type { ContainerInit } from '../container-init.js';
 
 const VARIABLE = 'MESOCTL_EXEC';
@@ -25,7 +25,7 @@ export async function signalMarked(
   marks: readonly string[],
   signalNumber: number,
 ): Promise<void> {
-  sendToAll(await findMarked(containers, marks), signalNumber);
+  sendSignalToAll(await findMarked(containers, marks), signalNumber);
 }
 
 async function findMarked(containers: readonly ContainerInit[], marks: readonly string[]): Promise<readonly number[]> {
@@ -36,7 +36,7 @@ async function findMarked(containers: readonly ContainerInit[], marks: readonly 
     const cgroups = cgroupsOf(pid);
     return cgroups !== undefined && (own.has(cgroups) || containers.some(({ id }) => cgroups.includes(id)));
   };
-  for await (const pids of processesInTurns())
+  for await (const pids of pidBatches())
     for (const pid of pids.filter(isInside)) {
       const variables = (await readFile(`/proc/${pid}/environ`, 'latin1').catch(() => '')).split('\0');
       if (variables.some((variable) => marks.some((mark) => variable.startsWith(mark)))) found.push(pid);

@@ -3,13 +3,13 @@
  * the container, which needs a shell. Reparented descendants are missed.
  */
 import { findDescendants, findNamespacePids } from '../../process-tree.js';
-import type { Engine } from '../engine/engine.js';
+import type { DockerEngine } from '../engine/engine.js';
 
 const ROOT = '0';
 
 /** Signals an exec and its descendants on a best-effort basis. Throws Docker's errors. */
 export async function signalInside(
-  engine: Pick<Engine, 'createExec' | 'findExec' | 'startExec'>,
+  engine: Pick<DockerEngine, 'createExec' | 'findExec' | 'startExec'>,
   container: string,
   exec: string,
   signalNumber: number,

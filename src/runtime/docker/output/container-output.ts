@@ -6,13 +6,13 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { MesoError, messageOf } from '../../../base/error.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { deferred } from '../../deferred.js';
-import type { Engine } from '../engine/engine.js';
+import type { DockerEngine } from '../engine/engine.js';
 import type { ProgramConnection } from '../streams/program-connection.js';
 import { OutputFiles, type OutputFilesOptions } from './output-files.js';
 import { flagIncompleteOutput, streamOutput } from './streamed-output.js';
 
 export interface ContainerOutputOptions extends OutputFilesOptions {
-  readonly engine: Pick<Engine, 'findContainer' | 'logs'>;
+  readonly engine: Pick<DockerEngine, 'findContainer' | 'logs'>;
   /** The Docker id or name of the container. */
   readonly container: string;
   readonly logger: Logger;

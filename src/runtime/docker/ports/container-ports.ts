@@ -15,7 +15,7 @@ import { type ChildProcess, startProcess } from '../../process/start-process.js'
 import { getSupervisorPath } from '../../supervisor-path.js';
 import type { ContainerInit } from '../container-init.js';
 
-interface Way {
+interface PortHelper {
   /** Pid of the container's init process. An external restart changes it and the network namespace. */
   readonly pid: number;
   /** The helper process in that namespace. */
@@ -24,7 +24,7 @@ interface Way {
 
 export class ContainerPorts {
   /** Helper processes by Docker container id. */
-  readonly #ways = new Map<string, Way>();
+  readonly #helpers = new Map<string, PortHelper>();
 
   /** `directory` must be accessible only to the agent. */
   constructor(private readonly directory: string) {}
@@ -32,7 +32,7 @@ export class ContainerPorts {
   /** Connects to an address in the container's network. See `Containerizer.dial`. */
   dial(container: ContainerInit, address: Address): Duplex {
     return new PortConnection(
-      this.#findWay(container).process.then(() => this.#placeOf(container)),
+      this.#ensureHelper(container).process.then(() => this.#directoryOf(container)),
       address,
     );
   }
@@ -44,36 +44,36 @@ export class ContainerPorts {
 
   /** Stops the helper of an exited container, which would otherwise keep the network namespace alive. */
   async forget(containerId: string): Promise<void> {
-    const way = this.#ways.get(containerId);
-    if (way === undefined) return;
-    this.#ways.delete(containerId);
-    await way.process.then(({ stdin }) => stdin?.end()).catch(() => undefined);
-    await rm(this.#placeOf({ id: containerId, pid: way.pid }), { recursive: true, force: true });
+    const helper = this.#helpers.get(containerId);
+    if (helper === undefined) return;
+    this.#helpers.delete(containerId);
+    await helper.process.then(({ stdin }) => stdin?.end()).catch(() => undefined);
+    await rm(this.#directoryOf({ id: containerId, pid: helper.pid }), { recursive: true, force: true });
   }
 
   async close(): Promise<void> {
-    await Promise.allSettled([...this.#ways.keys()].map((containerId) => this.forget(containerId)));
+    await Promise.allSettled([...this.#helpers.keys()].map((containerId) => this.forget(containerId)));
   }
 
-  #findWay(container: ContainerInit): Way {
+  #ensureHelper(container: ContainerInit): PortHelper {
     const { id, pid } = container;
-    const known = this.#ways.get(id);
+    const known = this.#helpers.get(id);
     if (known?.pid === pid) return known;
     void this.forget(id);
-    const way = { pid, process: this.#open(container) };
-    this.#ways.set(id, way);
-    return way;
+    const helper = { pid, process: this.#open(container) };
+    this.#helpers.set(id, helper);
+    return helper;
   }
 
-  #placeOf({ id, pid }: ContainerInit): string {
+  #directoryOf({ id, pid }: ContainerInit): string {
     return join(this.directory, `${id}.${pid}`);
   }
 
   async #open(container: ContainerInit): Promise<ChildProcess> {
     const { id, pid } = container;
-    const lose = () => void (this.#ways.get(id)?.pid === pid && this.#ways.delete(id));
+    const lose = () => void (this.#helpers.get(id)?.pid === pid && this.#helpers.delete(id));
     try {
-      const place = this.#placeOf(container);
+      const place = this.#directoryOf(container);
       await mkdir(place, { recursive: true, mode: 0o700 });
       const args = ['--reach', String(pid), id, place];
       const child = startProcess(getSupervisorPath(), args, { stdio: ['pipe', 'pipe', 'ignore'], environment: {} });

@@ -1,7 +1,7 @@
 /** The standard streams of one process, over a Docker attach or exec connection. */
 import type { Duplex } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
-import { writeOut } from '../../../net/write-out.js';
+import { writeWithBackPressure } from '../../../net/write-out.js';
 import type { ContainerOutput } from '../../streams/frames.js';
 import { readFrames } from '../engine/frames.js';
 
@@ -34,7 +34,7 @@ export class ProgramConnection {
   }
 
   async write(data: Uint8Array): Promise<void> {
-    if (this.connection.writable && data.length > 0) await writeOut(this.connection, data);
+    if (this.connection.writable && data.length > 0) await writeWithBackPressure(this.connection, data);
   }
 
   endInput(): void {

@@ -5,14 +5,14 @@
  */
 import { PassThrough } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
-import { writeOut } from '../../../net/write-out.js';
+import { writeWithBackPressure } from '../../../net/write-out.js';
 import type { ContainerStreams } from '../../streams/container-streams.js';
 import type { ContainerOutput, WindowSize } from '../../streams/frames.js';
-import type { Engine } from '../engine/engine.js';
+import type { DockerEngine } from '../engine/engine.js';
 import { ProgramConnection } from './program-connection.js';
-import { Window } from './window.js';
+import { TerminalResizer } from './window.js';
 
-type StreamEngine = Pick<Engine, 'attach' | 'findContainer' | 'resize'>;
+type StreamEngine = Pick<DockerEngine, 'attach' | 'findContainer' | 'resize'>;
 
 const MAX_MISSED_BYTES = 64 * 1024;
 /** Number of output chunks buffered for the attached client. */
@@ -21,10 +21,10 @@ const FIRST_PAUSE_MS = 50;
 const MAX_PAUSE_MS = 2_000;
 
 export class TaskStreams {
-  readonly #window: Window;
+  readonly #window: TerminalResizer;
   /** The current connection or a pending reconnection. Resolves to undefined once the task has exited. */
   #connection: Promise<ProgramConnection | undefined>;
-  #audience: PassThrough | undefined;
+  #client: PassThrough | undefined;
   #missed = Buffer.alloc(0);
   #isLeaving = false;
 
@@ -34,7 +34,7 @@ export class TaskStreams {
     private readonly hasTerminal: boolean,
     connection: ProgramConnection,
   ) {
-    this.#window = new Window((rows, columns) => engine.resize(container, rows, columns));
+    this.#window = new TerminalResizer((rows, columns) => engine.resize(container, rows, columns));
     this.#connection = Promise.resolve(connection);
     void this.#serve(connection);
   }
@@ -56,15 +56,15 @@ export class TaskStreams {
 
   /** Attaches a client and disconnects the previous one. */
   attach(): ContainerStreams {
-    this.#audience?.destroy();
-    const audience = new PassThrough({ objectMode: true, highWaterMark: AHEAD });
-    this.#audience = audience;
-    if (this.#missed.length > 0) audience.write({ name: 'stdout', data: this.#missed });
+    this.#client?.destroy();
+    const client = new PassThrough({ objectMode: true, highWaterMark: AHEAD });
+    this.#client = client;
+    if (this.#missed.length > 0) client.write({ name: 'stdout', data: this.#missed });
     this.#missed = Buffer.alloc(0);
-    void this.#connection.then((connection) => connection ?? audience.end());
-    const leave = () => this.#dismiss(audience);
+    void this.#connection.then((connection) => connection ?? client.end());
+    const leave = () => this.#dismiss(client);
     return {
-      read: () => outputOf(audience),
+      read: () => outputOf(client),
       write: async (data) => (await this.#connection)?.write(data),
       endInput: async () => (await this.#connection)?.endInput(),
       resize: (size) => this.#window.resize(size),
@@ -88,14 +88,14 @@ export class TaskStreams {
   async #serve(first: ProgramConnection): Promise<void> {
     for (let connection: ProgramConnection | undefined = first; connection !== undefined; ) {
       for await (const output of connection.read()) {
-        if (this.#audience !== undefined) await writeOut(this.#audience, output);
+        if (this.#client !== undefined) await writeWithBackPressure(this.#client, output);
         else if (this.hasTerminal)
           this.#missed = Buffer.concat([this.#missed, output.data]).subarray(-MAX_MISSED_BYTES);
       }
       this.#connection = this.#connectAgain();
       connection = await this.#connection;
     }
-    this.#audience?.end();
+    this.#client?.end();
   }
 
   /** Reattaches after a Docker restart. Returns undefined if the container has exited. */
@@ -113,15 +113,15 @@ export class TaskStreams {
     return undefined;
   }
 
-  #dismiss(audience: PassThrough): void {
-    if (this.#audience === audience) this.#audience = undefined;
-    audience.destroy();
+  #dismiss(client: PassThrough): void {
+    if (this.#client === client) this.#client = undefined;
+    client.destroy();
   }
 }
 
-async function* outputOf(audience: PassThrough): AsyncGenerator<ContainerOutput> {
+async function* outputOf(client: PassThrough): AsyncGenerator<ContainerOutput> {
   try {
-    yield* audience as AsyncIterable<ContainerOutput>;
+    yield* client as AsyncIterable<ContainerOutput>;
   } catch {
     // The client detached early.
   }

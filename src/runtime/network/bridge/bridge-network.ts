@@ -5,12 +5,12 @@
  * Only the isolator persists allocations; `recover` restores them.
  */
 import { MesoError, messageOf } from '../../../base/error.js';
-import type { AttachedInterface, AttachRequest, EarlierInterface, InterfaceRequest, Network } from '../network.js';
+import type { AttachedInterface, AttachRequest, RecoveredInterface, InterfaceRequest, Network } from '../network.js';
 import { type BridgePlan, readBridgePlan } from './bridge-plan.js';
 import { connect, disconnect } from './connect.js';
-import { KeptBridge, type KeptBridgeOptions, portsOf } from './kept-bridge.js';
+import { BridgeMonitor, type BridgeMonitorOptions, portsOf } from './kept-bridge.js';
 import { keyOf } from './nat-rules.js';
-import { checkRivals } from './port-rivals.js';
+import { checkPortConflicts } from './port-rivals.js';
 import {
   addressOf,
   formatAddress,
@@ -25,7 +25,7 @@ import {
 /** Allowed prefix lengths. Smaller subnets fit no container, and larger ones are not private. */
 const PREFIX_LENGTHS = { min: 8, max: 29 } as const;
 
-export interface BridgeNetworkOptions extends Omit<KeptBridgeOptions, 'subnet'> {
+export interface BridgeNetworkOptions extends Omit<BridgeMonitorOptions, 'subnet'> {
   /** The subnet in CIDR notation, such as "10.1.2.0/22". If undefined, one is chosen and persisted. */
   readonly subnet?: string | undefined;
 }
@@ -46,11 +46,11 @@ class BridgeNetwork implements Network {
   readonly name = 'bridge';
   readonly #plans = new Map<string, BridgePlan>();
   #lastAddress = 0;
-  #opening: Promise<KeptBridge> | undefined;
+  #opening: Promise<BridgeMonitor> | undefined;
 
-  constructor(private readonly options: KeptBridgeOptions) {}
+  constructor(private readonly options: BridgeMonitorOptions) {}
 
-  async recover(earlier: readonly EarlierInterface[]): Promise<void> {
+  async recover(earlier: readonly RecoveredInterface[]): Promise<void> {
     for (const { containerId, plan } of earlier) {
       const read = readBridgePlan(plan);
       if (read !== undefined) this.#plans.set(containerId, read);
@@ -76,16 +76,16 @@ class BridgeNetwork implements Network {
   async attach(request: AttachRequest, plan: unknown): Promise<AttachedInterface> {
     const own = readBridgePlan(plan);
     if (own === undefined) throw new MesoError('LAUNCH_FAILED', 'the plan of the network bridge cannot be read');
-    const kept = await this.#open();
+    const monitor = await this.#open();
     try {
-      const publishing = kept.nat.publish(portsOf(own)).then(() => checkRivals(kept.bridge.name, own.ports));
-      await allOf([connect(kept.bridge, own, request), publishing]);
+      const publishing = monitor.nat.publish(portsOf(own)).then(() => checkPortConflicts(monitor.bridge.name, own.ports));
+      await allOf([connect(monitor.bridge, own, request), publishing]);
     } catch (error) {
       // Restore the bridge if it was missing, so that the next launch succeeds.
-      await kept.mend().catch(() => undefined);
+      await monitor.repair().catch(() => undefined);
       throw error;
     }
-    return { addresses: [{ version: 4, address: own.address }], dnsForwarder: await kept.dnsForwarderIn(own.subnet) };
+    return { addresses: [{ version: 4, address: own.address }], dnsForwarder: await monitor.dnsForwarderIn(own.subnet) };
   }
 
   async detach({ containerId }: InterfaceRequest, plan: unknown): Promise<void> {
@@ -115,8 +115,8 @@ class BridgeNetwork implements Network {
     return address;
   }
 
-  #open(): Promise<KeptBridge> {
-    this.#opening ??= KeptBridge.open(this.options, () => [...this.#plans.values()]).catch((error: unknown) => {
+  #open(): Promise<BridgeMonitor> {
+    this.#opening ??= BridgeMonitor.open(this.options, () => [...this.#plans.values()]).catch((error: unknown) => {
       this.#opening = undefined;
       throw new MesoError('LAUNCH_FAILED', `the network bridge cannot be made: ${messageOf(error)}`, {
         cause: error,

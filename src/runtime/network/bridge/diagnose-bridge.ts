@@ -1,8 +1,8 @@
 /** Checks the prerequisites of the `bridge` network for `mesoctl doctor`. */
 import { messageOf } from '../../../base/error.js';
 import { hasNameServers, needsForwarder } from '../resolver.js';
-import { type BridgeFinding, findDnsBlock, findForwardingBlock } from './firewalls.js';
-import { installationOf, runNetworkTool } from './network-tool.js';
+import { type BridgeProblem, findDnsBlock, findForwardingBlock } from './firewalls.js';
+import { installCommandFor, runNetworkTool } from './network-tool.js';
 
 const PROGRAMS = [
   ['ip', '-V'],
@@ -11,7 +11,7 @@ const PROGRAMS = [
 ] as const;
 
 /** Reports missing tools and blocking firewalls. Needs root to read rules. Changes nothing and never rejects. */
-export async function diagnoseBridge(): Promise<readonly BridgeFinding[]> {
+export async function diagnoseBridge(): Promise<readonly BridgeProblem[]> {
   const tried = await Promise.all(
     PROGRAMS.map(([program, option]) => findFailure(program, runNetworkTool(program, [option]))),
   );
@@ -22,18 +22,18 @@ export async function diagnoseBridge(): Promise<readonly BridgeFinding[]> {
 }
 
 /** Reports why containers on the bridge could not resolve names. Changes nothing, and never rejects. */
-export async function diagnoseBridgeDns(): Promise<readonly BridgeFinding[]> {
+export async function diagnoseBridgeDns(): Promise<readonly BridgeProblem[]> {
   // `diagnoseBridge` reports a firewall that cannot be read.
   if (await needsForwarder()) return [(await findDnsBlock().catch(() => undefined)) ?? []].flat();
   const found = 'containers cannot resolve names: /etc/resolv.conf has no name server';
   return (await hasNameServers()) ? [] : [{ found, remedy: 'add one to /etc/resolv.conf' }];
 }
 
-async function findFailure(program: string, attempt: Promise<unknown>): Promise<BridgeFinding | undefined> {
+async function findFailure(program: string, attempt: Promise<unknown>): Promise<BridgeProblem | undefined> {
   try {
     await attempt;
     return undefined;
   } catch (error) {
-    return { found: messageOf(error), remedy: installationOf(program) };
+    return { found: messageOf(error), remedy: installCommandFor(program) };
   }
 }

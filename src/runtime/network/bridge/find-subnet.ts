@@ -44,7 +44,7 @@ export async function findSubnet({ subnet, stateDir, bridge, routes }: SubnetReq
   const remembered = parseSubnet((await readText(file)).trim());
   const isInUse = routes.some(({ dev }) => dev === bridge.name);
   if (remembered !== undefined && (isInUse || !routed.some((range) => overlap(remembered, range)))) return remembered;
-  const chosen = chooseSubnet(bridge.number, [...routed, ...(await readPartners())]);
+  const chosen = chooseSubnet(bridge.number, [...routed, ...(await readPeers())]);
   if (chosen === undefined)
     throw new MesoError('LAUNCH_FAILED', 'all ranges of private addresses lead elsewhere on this machine', {
       suggestions: ['mesoctl agent join --network-bridge-subnet RANGE'],
@@ -61,16 +61,16 @@ function includes(outer: Subnet, inner: Subnet): boolean {
  * Returns the host's TCP peers and name servers. An overlapping subnet would make them unreachable, including the
  * masters.
  */
-async function readPartners(): Promise<readonly Subnet[]> {
+async function readPeers(): Promise<readonly Subnet[]> {
   const [connections = '', ...resolvers] = await Promise.all(['/proc/net/tcp', ...RESOLVER_FILES].map(readText));
-  return [...partnersOf(connections), ...resolvers.flatMap(nameserversOf)];
+  return [...parseTcpPeers(connections), ...resolvers.flatMap(nameserversOf)];
 }
 
 /**
  * Extracts the established peers from /proc/net/tcp. Lines look like "0: 0100007F:1F90 0200000A:C350 01 ...", in host
  * byte order.
  */
-export function partnersOf(connections: string): readonly Subnet[] {
+export function parseTcpPeers(connections: string): readonly Subnet[] {
   return connections.split('\n').flatMap((line) => {
     const [, , remote = '', state] = line.trim().split(/\s+/);
     const bytes = remote.slice(0, 8).match(/../g) ?? [];

@@ -7,7 +7,7 @@ import { DNS_FORWARDER_PORT } from './nat-rules.js';
 import { runNetworkTool } from './network-tool.js';
 
 /** A problem with container networking and the command that fixes it. */
-export interface BridgeFinding {
+export interface BridgeProblem {
   readonly found: string;
   readonly remedy: string;
 }
@@ -24,7 +24,7 @@ const BRIDGES = 'mesoctl';
 const FORWARDING_FAMILIES = ['ip', 'inet'];
 
 /** Finds a firewall that drops forwarded traffic and has no rule for mesoctl bridges. Throws LAUNCH_FAILED. */
-export async function findForwardingBlock(bridge = `${BRIDGES}0`): Promise<BridgeFinding | undefined> {
+export async function findForwardingBlock(bridge = `${BRIDGES}0`): Promise<BridgeProblem | undefined> {
   for await (const { chain, text } of foreignChains('forward'))
     if (blocksBridges(text, chain.name))
       return {
@@ -35,7 +35,7 @@ export async function findForwardingBlock(bridge = `${BRIDGES}0`): Promise<Bridg
 }
 
 /** Finds a firewall that drops the queries of containers to the DNS forwarder. Throws MesoError LAUNCH_FAILED. */
-export async function findDnsBlock(bridge = `${BRIDGES}0`): Promise<BridgeFinding | undefined> {
+export async function findDnsBlock(bridge = `${BRIDGES}0`): Promise<BridgeProblem | undefined> {
   const found = (where: string) => `${where} drops the DNS queries of containers to port ${DNS_FORWARDER_PORT}`;
   for await (const { chain, text } of foreignChains('input'))
     if (blocksDns(text, chain))
@@ -131,7 +131,7 @@ function legacyDropsByDefault(rules: readonly string[], chain: string): boolean 
   return rules.includes(`-P ${chain} DROP`) || /^-A \S+ -j (DROP|REJECT)\b/.test(lastRule);
 }
 
-async function findLegacyBlock(): Promise<BridgeFinding | undefined> {
+async function findLegacyBlock(): Promise<BridgeProblem | undefined> {
   const rules = await readLegacyRules();
   if (!legacyDropsByDefault(rules, 'FORWARD') || rules.some((rule) => rule.includes(` ${BRIDGES}`))) return undefined;
   const chain = rules.includes('-N DOCKER-USER') ? 'DOCKER-USER' : 'FORWARD';

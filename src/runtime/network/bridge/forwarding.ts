@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { MesoError, messageOf } from '../../../base/error.js';
 import { writeDurably } from '../../../base/system/durable-file.js';
 import type { Logger } from '../../../base/system/logger.js';
-import { listByIp, runNetworkTool } from './network-tool.js';
+import { runIpJson, runNetworkTool } from './network-tool.js';
 
 /** All agents of a machine share this table. */
 const TABLE = 'mesoctl_forwarding';
@@ -64,7 +64,7 @@ export function isForwardingOn(): Promise<boolean> {
 
 /** A bridge belongs to the host if it has a port that does not lead to a container. An idle bridge of Docker has no port at all. */
 async function findHostInterfaces(): Promise<GuardRecord> {
-  const links = await listByIp<Link>(['-details', 'link', 'show']);
+  const links = await runIpJson<Link>(['-details', 'link', 'show']);
   const others = links.filter(({ ifname = '' }) => !CONTAINER_VETH.test(ifname));
   const namesOf = (kind: string) =>
     others.flatMap(({ ifname = '', linkinfo, master }) =>

@@ -17,18 +17,18 @@ import { type Bridge, type BridgeOptions, openBridge } from './open-bridge.js';
 
 const WATCH_INTERVAL_MS = 15_000;
 
-export interface KeptBridgeOptions extends BridgeOptions {
+export interface BridgeMonitorOptions extends BridgeOptions {
   readonly watchIntervalMs?: number | undefined;
 }
 
-export class KeptBridge {
-  #mending: Promise<void> | undefined;
+export class BridgeMonitor {
+  #repairing: Promise<void> | undefined;
   /** The result of the last firewall check; each round of the watch clears it. */
   #isDnsBlocked: Promise<boolean> | undefined;
   #hasFallbackFailed = false;
 
   private constructor(
-    private readonly options: KeptBridgeOptions,
+    private readonly options: BridgeMonitorOptions,
     /** Returns the current allocations on the bridge. */
     private readonly plans: () => readonly BridgePlan[],
     readonly nat: NatTable,
@@ -37,15 +37,15 @@ export class KeptBridge {
   ) {}
 
   /** Throws MesoError LAUNCH_FAILED. */
-  static async open(options: KeptBridgeOptions, plans: () => readonly BridgePlan[]): Promise<KeptBridge> {
+  static async open(options: BridgeMonitorOptions, plans: () => readonly BridgePlan[]): Promise<BridgeMonitor> {
     const nat = new NatTable(options.logger);
     const dns = new DnsForwarder(options.logger);
-    const kept = new KeptBridge(options, plans, nat, dns, await openBridge(options, plans()));
-    await Promise.all([nat.publish(plans().flatMap(portsOf)), nat.rebuild(kept.bridge)]);
-    await Promise.all([dns.listenIn(kept.bridge.subnets), kept.#refreshDnsFallback()]);
-    void kept.#warnOfFirewalls();
-    kept.#watch();
-    return kept;
+    const monitor = new BridgeMonitor(options, plans, nat, dns, await openBridge(options, plans()));
+    await Promise.all([nat.publish(plans().flatMap(portsOf)), nat.rebuild(monitor.bridge)]);
+    await Promise.all([dns.listenIn(monitor.bridge.subnets), monitor.#refreshDnsFallback()]);
+    void monitor.#warnOfFirewalls();
+    monitor.#watch();
+    return monitor;
   }
 
   /** Returns the address of the DNS forwarder if a new container in this subnet needs it and can reach it. */
@@ -79,17 +79,17 @@ export class KeptBridge {
   }
 
   /** Restores the bridge, its rules and forwarding if any of them is missing. */
-  mend(): Promise<void> {
-    this.#mending ??= this.#mend().finally(() => {
-      this.#mending = undefined;
+  repair(): Promise<void> {
+    this.#repairing ??= this.#repair().finally(() => {
+      this.#repairing = undefined;
     });
-    return this.#mending;
+    return this.#repairing;
   }
 
-  async #mend(): Promise<void> {
+  async #repair(): Promise<void> {
     // Forwarding stays on when the last container has gone, so its guard is needed without containers too.
     await restoreForwardingGuard(this.options.stateDir, this.options.logger);
-    if (this.plans().length === 0 || (await this.#isWhole())) return;
+    if (this.plans().length === 0 || (await this.#isIntact())) return;
     this.options.logger.warn(
       { bridge: this.bridge.name },
       'somebody changed the network of containers: it is put right',
@@ -101,19 +101,19 @@ export class KeptBridge {
 
   #watch(): void {
     const { logger, watchIntervalMs = WATCH_INTERVAL_MS } = this.options;
-    const look = async () => {
+    const poll = async () => {
       this.#isDnsBlocked = undefined;
-      await this.mend().catch((error: unknown) =>
+      await this.repair().catch((error: unknown) =>
         logger.error({ bridge: this.bridge.name, reason: messageOf(error) }, 'the bridge cannot be made whole'),
       );
       // The upstream servers may have changed, or a firewall reload may have removed the table.
       if (this.plans().length > 0) await this.#refreshDnsFallback();
       this.#watch();
     };
-    setTimeout(() => void look(), watchIntervalMs).unref();
+    setTimeout(() => void poll(), watchIntervalMs).unref();
   }
 
-  async #isWhole(): Promise<boolean> {
+  async #isIntact(): Promise<boolean> {
     const { name } = this.bridge;
     const [devices, isForwarding] = await Promise.all([readFile('/proc/net/dev', 'utf8'), isForwardingOn()]);
     if (!devices.includes(`${name}:`) || !isForwarding) return false;

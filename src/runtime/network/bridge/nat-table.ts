@@ -9,7 +9,7 @@ import type { Logger } from '../../../base/system/logger.js';
 import { elementsOf, keyOf, natTable, type PublishedPort } from './nat-rules.js';
 import { runNetworkTool } from './network-tool.js';
 
-export interface TablePlace {
+export interface NatTableTarget {
   /** The name of both the bridge and its table. */
   readonly name: string;
   readonly subnets: readonly string[];
@@ -17,7 +17,7 @@ export interface TablePlace {
 
 export class NatTable {
   readonly #ports = new Map<string, PublishedPort>();
-  #place: TablePlace = { name: '', subnets: [] };
+  #target: NatTableTarget = { name: '', subnets: [] };
   /** Whether the kernel's table may differ from the desired state and must be rewritten. */
   #isStale = true;
   #lines: string[] = [];
@@ -30,8 +30,8 @@ export class NatTable {
   ) {}
 
   /** Writes the whole table. */
-  rebuild(place: TablePlace): Promise<void> {
-    this.#place = place;
+  rebuild(target: NatTableTarget): Promise<void> {
+    this.#target = target;
     this.#isStale = true;
     return this.#commit();
   }
@@ -65,7 +65,7 @@ export class NatTable {
 
   #change(verb: 'add' | 'delete', port: PublishedPort): void {
     for (const [map, element] of elementsOf(port))
-      this.#lines.push(`${verb} element ip ${this.#place.name} ${map} { ${element} }\n`);
+      this.#lines.push(`${verb} element ip ${this.#target.name} ${map} { ${element} }\n`);
   }
 
   #commit(): Promise<void> {
@@ -87,13 +87,13 @@ export class NatTable {
         await this.runNft(lines);
         return;
       } catch (error) {
-        this.logger.warn({ bridge: this.#place.name, reason: messageOf(error) }, 'rules of the bridge are made anew');
+        this.logger.warn({ bridge: this.#target.name, reason: messageOf(error) }, 'rules of the bridge are made anew');
       }
     }
     // The full table includes all pending changes. A failure or a concurrent `rebuild` marks it stale again.
     this.#isStale = false;
     this.#lines = [];
-    const { name, subnets } = this.#place;
+    const { name, subnets } = this.#target;
     try {
       await this.runNft(natTable({ bridge: name, subnets, ports: [...this.#ports.values()] }));
     } catch (error) {

@@ -25,18 +25,18 @@ export async function runNetworkTool(program: string, args: readonly string[], i
 }
 
 /** Runs `ip -j` and parses the result. For no match, `ip` prints nothing or empty objects. */
-export async function listByIp<T extends object>(args: readonly string[]): Promise<readonly Partial<T>[]> {
+export async function runIpJson<T extends object>(args: readonly string[]): Promise<readonly Partial<T>[]> {
   const text = await runNetworkTool('ip', ['-j', ...args]);
   return text.trim() === '' ? [] : (JSON.parse(text) as readonly Partial<T>[]);
 }
 
 /** Returns the install command for a tool that is missing or incompatible (busybox). */
-export function installationOf(program: string): string {
+export function installCommandFor(program: string): string {
   return `apt-get install ${PACKAGES[program] ?? program}`;
 }
 
 function describeStart(program: string, error: unknown): unknown {
   if (!(error instanceof MesoError)) return error;
-  const suggestions = error.code === 'NOT_FOUND' ? [installationOf(program)] : [];
+  const suggestions = error.code === 'NOT_FOUND' ? [installCommandFor(program)] : [];
   return new MesoError('LAUNCH_FAILED', error.message, { cause: error, suggestions });
 }

@@ -9,7 +9,7 @@ import type { Logger } from '../../../base/system/logger.js';
 import type { BridgePlan } from './bridge-plan.js';
 import { findSubnet, type Route } from './find-subnet.js';
 import { allowForwarding } from './forwarding.js';
-import { listByIp, runNetworkTool } from './network-tool.js';
+import { runIpJson, runNetworkTool } from './network-tool.js';
 import { formatAddress, formatSubnet, gatewayOf, parseSubnet, type Subnet } from './subnet.js';
 
 const DEFAULT_MTU = 1500;
@@ -47,8 +47,8 @@ export async function openBridge(options: BridgeOptions, earlier: readonly Bridg
   const { stateDir, logger } = options;
   await mkdir(stateDir, { recursive: true, mode: 0o700 });
   const [links, routes] = await Promise.all([
-    listByIp<Link>(['link', 'show']),
-    listByIp<Route>(['-4', 'route', 'show', 'table', 'all']),
+    runIpJson<Link>(['link', 'show']),
+    runIpJson<Route>(['-4', 'route', 'show', 'table', 'all']),
   ]);
   const address = hardwareAddressOf(await realpath(stateDir));
   const found = links.find((link) => link.address === address && BRIDGE_NAME.test(link.ifname ?? ''))?.ifname;

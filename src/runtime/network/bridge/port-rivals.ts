@@ -13,15 +13,15 @@ import { runNetworkTool } from './network-tool.js';
  * Throws LAUNCH_FAILED on a port conflict. Call it after publishing, so that at least one of two racing agents sees the
  * other.
  */
-export async function checkRivals(bridge: string, ports: readonly PortMapping[]): Promise<void> {
+export async function checkPortConflicts(bridge: string, ports: readonly PortMapping[]): Promise<void> {
   if (ports.length === 0) return;
   const devices = await readFile('/proc/net/dev', 'utf8');
   const others = (devices.match(/\bmesoctl\d+(?=:)/g) ?? []).filter((name) => name !== bridge);
   await Promise.all(
     ports.map(async (port) => {
-      const rival = (await isPortInUse(port.protocol, port.hostPort)) ? 'a program' : await findPublisher(others, port);
-      if (rival !== undefined)
-        throw new MesoError('LAUNCH_FAILED', `${rival} of this machine has port ${port.hostPort}/${port.protocol}`);
+      const owner = (await isPortInUse(port.protocol, port.hostPort)) ? 'a program' : await findPublisher(others, port);
+      if (owner !== undefined)
+        throw new MesoError('LAUNCH_FAILED', `${owner} of this machine has port ${port.hostPort}/${port.protocol}`);
     }),
   );
 }

@@ -4,13 +4,13 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { MesoError, messageOf } from '../../../base/error.js';
-import { Slots } from '../../../base/system/slots.js';
-import type { AttachedInterface, AttachRequest, EarlierInterface, InterfaceRequest, Network } from '../network.js';
+import { Semaphore } from '../../../base/system/slots.js';
+import type { AttachedInterface, AttachRequest, RecoveredInterface, InterfaceRequest, Network } from '../network.js';
 import type { NetworkConfiguration } from './configuration.js';
-import { endLeftPlugins } from './left-plugins.js';
+import { killOrphanedPlugins } from './left-plugins.js';
 import { isFields, type PluginConfiguration, programsOf } from './plugin-configuration.js';
 import { canMapPorts, missingAddress, pluginInputs } from './plugin-input.js';
-import type { PluginCall, Plugins } from './plugins.js';
+import type { PluginCall, CniPlugins } from './plugins.js';
 import { readResult } from './result.js';
 import { chooseVersion, isOlder } from './versions.js';
 
@@ -31,7 +31,7 @@ const LOST_RACE_FOR_CHAIN = /CHAIN_USER_ADD failed \(File exists\)/;
 
 export class CniNetwork implements Network {
   /** Serializes CHECK calls. They are not urgent, and recovery issues many. */
-  readonly #checks = new Slots(1);
+  readonly #checks = new Semaphore(1);
 
   /**
    * Without `configuration`, which may have been removed, the network cannot attach new containers. `slots` limits
@@ -40,12 +40,12 @@ export class CniNetwork implements Network {
   constructor(
     readonly name: string,
     private readonly configuration: NetworkConfiguration | undefined,
-    private readonly plugins: Plugins,
-    private readonly slots: Slots,
+    private readonly plugins: CniPlugins,
+    private readonly slots: Semaphore,
   ) {}
 
-  recover(earlier: readonly EarlierInterface[]): Promise<void> {
-    return endLeftPlugins(new Set(earlier.map(({ containerId }) => containerId)), this.plugins.directories);
+  recover(earlier: readonly RecoveredInterface[]): Promise<void> {
+    return killOrphanedPlugins(new Set(earlier.map(({ containerId }) => containerId)), this.plugins.directories);
   }
 
   async plan(request: AttachRequest): Promise<CniPlan> {
@@ -60,7 +60,7 @@ export class CniNetwork implements Network {
 
   attach(request: AttachRequest, plan: unknown): Promise<AttachedInterface> {
     const add = () => this.#add(request, planOf(plan));
-    const attachPatiently = async () => {
+    const attachWithRetry = async () => {
       for (const pause of PAUSES_MS) {
         try {
           return await add();
@@ -73,7 +73,7 @@ export class CniNetwork implements Network {
       }
       return await add();
     };
-    return inTurn(this.slots, attachPatiently, request.signal);
+    return withPermit(this.slots, attachWithRetry, request.signal);
   }
 
   /**
@@ -83,16 +83,16 @@ export class CniNetwork implements Network {
   check(request: InterfaceRequest, plan: unknown, result: unknown): Promise<void> {
     const { cniVersion, isCheckDisabled, plugins } = planOf(plan);
     if (isCheckDisabled || isOlder(cniVersion, FIRST_WITH_CHECK)) return Promise.resolve();
-    return inTurn(this.#checks, async () => {
+    return withPermit(this.#checks, async () => {
       for (const input of plugins)
         await this.#call('CHECK', request, input, result).catch((error: unknown) => {
-          if (!isMistaken(error, result)) throw error;
+          if (!isFalseCheckFailure(error, result)) throw error;
         });
     });
   }
 
   detach(request: InterfaceRequest, plan: unknown, result: unknown): Promise<void> {
-    return inTurn(this.slots, () => this.#delete(request, planOf(plan), result));
+    return withPermit(this.slots, () => this.#delete(request, planOf(plan), result));
   }
 
   async #add(request: AttachRequest, { plugins }: CniPlan): Promise<AttachedInterface> {
@@ -149,7 +149,7 @@ function isAgentLocal({ ipMasq, ipam }: PluginConfiguration): boolean {
   return ipMasq === true && isFields(ipam) && ipam.type === 'host-local';
 }
 
-async function inTurn<T>(slots: Slots, work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+async function withPermit<T>(slots: Semaphore, work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
   const leave = await slots.take(signal);
   try {
     return await work();
@@ -162,7 +162,7 @@ async function inTurn<T>(slots: Slots, work: () => Promise<T>, signal?: AbortSig
  * Detects a false CHECK failure: portmap before 1.2 expects rules for an IP family in which the container has no
  * address.
  */
-function isMistaken(error: unknown, result: unknown): boolean {
+function isFalseCheckFailure(error: unknown, result: unknown): boolean {
   const version = Number(/could not check ipv([46]) dnat/.exec(messageOf(error))?.[1] ?? 0);
   return version !== 0 && !(readResult(result)?.addresses ?? []).some((address) => address.version === version);
 }

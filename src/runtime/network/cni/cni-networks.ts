@@ -1,11 +1,11 @@
 /** Networks that an operator configured for plugins of the Container Network Interface (CNI), as Mesos and others read them. */
 import { MesoError } from '../../../base/error.js';
 import type { Logger } from '../../../base/system/logger.js';
-import { Slots } from '../../../base/system/slots.js';
+import { Semaphore } from '../../../base/system/slots.js';
 import type { Network, Networks } from '../network.js';
 import { CniNetwork, parsePlan } from './cni-network.js';
-import { Plugins } from './plugins.js';
-import { type ConfigurationFault, type Configurations, readConfigurations } from './read-configurations.js';
+import { CniPlugins } from './plugins.js';
+import { type CniConfigError, type CniConfigurations, readConfigurations } from './read-configurations.js';
 
 export interface CniOptions {
   /** Searched in this order. */
@@ -16,31 +16,31 @@ export interface CniOptions {
 
 export interface CniNetworks extends Networks {
   /** Returns the errors of invalid configuration files. */
-  faults(): Promise<readonly ConfigurationFault[]>;
+  faults(): Promise<readonly CniConfigError[]>;
 }
 
 /** Concurrency limit per network. More would not help, because plugins contend for iptables and IPAM locks. */
-const CONTAINERS_AT_ONCE = 16;
+const MAX_CONCURRENT_CONTAINERS = 16;
 
 /** Returns the configured CNI networks. `find` throws LAUNCH_FAILED if the network's file is invalid. */
 export function cniNetworks({ pluginDirs, configDir, logger }: CniOptions): CniNetworks {
-  const plugins = new Plugins(pluginDirs);
-  const slots = new Map<string, Slots>();
+  const plugins = new CniPlugins(pluginDirs);
+  const slots = new Map<string, Semaphore>();
   /** Networks for stored plans. One instance per name lets `recover` receive all its interfaces together. */
   const earlier = new Map<string, Network>();
-  let told: ReadonlySet<string> = new Set();
+  let logged: ReadonlySet<string> = new Set();
 
-  async function read(): Promise<Configurations> {
+  async function read(): Promise<CniConfigurations> {
     const configurations = await readConfigurations(configDir, plugins);
     const texts = new Map(configurations.faults.map((fault) => [`${fault.path}: ${fault.message}`, fault]));
     for (const [text, { message, path }] of texts)
-      if (!told.has(text)) logger?.warn({ path, reason: message }, 'file makes no network');
-    told = new Set(texts.keys());
+      if (!logged.has(text)) logger?.warn({ path, reason: message }, 'file makes no network');
+    logged = new Set(texts.keys());
     return configurations;
   }
 
-  function slotsOf(name: string): Slots {
-    return remembered(slots, name, () => new Slots(CONTAINERS_AT_ONCE));
+  function slotsOf(name: string): Semaphore {
+    return remembered(slots, name, () => new Semaphore(MAX_CONCURRENT_CONTAINERS));
   }
 
   async function find(name: string, plan?: unknown): Promise<Network | undefined> {

@@ -7,14 +7,14 @@ import { dirname } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { killGroup } from '../../process/start-process.js';
 
-const MOST_WAITS = 100;
+const MAX_WAITS = 100;
 const WAIT_MS = 20;
-const READ_AT_ONCE = 32;
+const READ_BATCH_SIZE = 32;
 const VARIABLE = 'CNI_CONTAINERID=';
 
 /** Kills the plugins that run for these containers. Gives up after a few seconds on unkillable processes. */
-export async function endLeftPlugins(containerIds: ReadonlySet<string>, directories: readonly string[]): Promise<void> {
-  for (let waits = 0; waits < MOST_WAITS; waits += 1) {
+export async function killOrphanedPlugins(containerIds: ReadonlySet<string>, directories: readonly string[]): Promise<void> {
+  for (let waits = 0; waits < MAX_WAITS; waits += 1) {
     const pids = await findPlugins(containerIds, directories);
     if (pids.length === 0) return;
     for (const pid of pids) killGroup({ pid });
@@ -25,9 +25,9 @@ export async function endLeftPlugins(containerIds: ReadonlySet<string>, director
 async function findPlugins(containerIds: ReadonlySet<string>, directories: readonly string[]): Promise<number[]> {
   const pids = (await readdir('/proc')).map(Number).filter(Number.isInteger);
   const found: number[] = [];
-  for (let at = 0; at < pids.length; at += READ_AT_ONCE)
+  for (let at = 0; at < pids.length; at += READ_BATCH_SIZE)
     await Promise.all(
-      pids.slice(at, at + READ_AT_ONCE).map(async (pid) => {
+      pids.slice(at, at + READ_BATCH_SIZE).map(async (pid) => {
         const containerId = (await readWords(pid, 'environ')).find((variable) => variable.startsWith(VARIABLE));
         if (containerId === undefined || !containerIds.has(containerId.slice(VARIABLE.length))) return;
         // A script's path follows its interpreter and an optional interpreter argument.

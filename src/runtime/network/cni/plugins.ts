@@ -18,9 +18,9 @@ export interface PluginCall extends InterfaceRequest {
 /** Timeout of a plugin call, long enough for DHCP. */
 const TIMEOUT_MS = 60_000;
 const VERSION_TIMEOUT_MS = 10_000;
-const MOST_WORDS = 1000;
+const MAX_MESSAGE_CHARS = 1000;
 /** Placeholder variables that plugins require even for VERSION. */
-const NOBODY = { CNI_CONTAINERID: 'none', CNI_NETNS: 'none', CNI_IFNAME: 'none' };
+const PLACEHOLDER_ENVIRONMENT = { CNI_CONTAINERID: 'none', CNI_NETNS: 'none', CNI_IFNAME: 'none' };
 const TRY_AGAIN = 11;
 /** Messages for CNI error codes, used if the plugin provides none. */
 const MEANINGS: Readonly<Record<number, string>> = {
@@ -34,7 +34,7 @@ const MEANINGS: Readonly<Record<number, string>> = {
   [TRY_AGAIN]: 'try again later',
 };
 
-export class Plugins {
+export class CniPlugins {
   /** Cached VERSION results, keyed by path, mtime and size so that a replaced plugin is queried again. */
   readonly #versions = new Map<string, Promise<readonly string[] | undefined>>();
 
@@ -58,7 +58,7 @@ export class Plugins {
     const path = await this.#require(type);
     const { mtimeMs, size } = await stat(path);
     const key = `${path} ${mtimeMs} ${size}`;
-    const versions = this.#versions.get(key) ?? this.#askVersions(path);
+    const versions = this.#versions.get(key) ?? this.#queryVersions(path);
     this.#versions.set(key, versions);
     return versions;
   }
@@ -91,10 +91,10 @@ export class Plugins {
     return path;
   }
 
-  async #askVersions(path: string): Promise<readonly string[] | undefined> {
+  async #queryVersions(path: string): Promise<readonly string[] | undefined> {
     const input = { cniVersion: KNOWN_VERSIONS[KNOWN_VERSIONS.length - 1] };
     try {
-      const environment = { CNI_COMMAND: 'VERSION', ...NOBODY };
+      const environment = { CNI_COMMAND: 'VERSION', ...PLACEHOLDER_ENVIRONMENT };
       const answer = readJson((await this.#run(path, environment, input, VERSION_TIMEOUT_MS)).stdout);
       const versions = isFields(answer) ? answer.supportedVersions : undefined;
       return Array.isArray(versions) ? versions.filter((version) => typeof version === 'string') : undefined;
@@ -141,7 +141,7 @@ function refused(type: string, { exitStatus, signal, stderr, stdout }: CommandRe
     .filter((part) => part !== '');
   const ended =
     exitStatus === undefined ? `was ended by ${signal}` : `ended with status ${exitStatus} and said nothing`;
-  const words = said.length > 0 ? said.join(': ').slice(0, MOST_WORDS) : `it ${ended}`;
+  const words = said.length > 0 ? said.join(': ').slice(0, MAX_MESSAGE_CHARS) : `it ${ended}`;
   return failed(type, words, { details: { isPassing: code === TRY_AGAIN } });
 }
 

@@ -6,29 +6,29 @@ import { join } from 'node:path';
 import { messageOf } from '../../../base/error.js';
 import { isRejection } from '../../../base/rejection.js';
 import { readTextFile } from '../../../base/system/read-text.js';
-import { parseWrittenJson } from '../../../wire/json-parse.js';
+import { parseHandwrittenJson } from '../../../wire/json-parse.js';
 import { type NetworkConfiguration, parseConfiguration } from './configuration.js';
 import { isFields, programsOf } from './plugin-configuration.js';
-import type { Plugins } from './plugins.js';
+import type { CniPlugins } from './plugins.js';
 
 /** An error in a CNI configuration file. */
-export interface ConfigurationFault {
+export interface CniConfigError {
   readonly path: string;
   /** The network's name, if it could be read. */
   readonly name?: string | undefined;
   readonly message: string;
 }
 
-export interface Configurations {
+export interface CniConfigurations {
   readonly networks: ReadonlyMap<string, NetworkConfiguration>;
-  readonly faults: readonly ConfigurationFault[];
+  readonly faults: readonly CniConfigError[];
 }
 
 const MAX_BYTES = 1 << 20;
 
-export async function readConfigurations(directory: string, plugins: Plugins): Promise<Configurations> {
+export async function readConfigurations(directory: string, plugins: CniPlugins): Promise<CniConfigurations> {
   const networks = new Map<string, NetworkConfiguration>();
-  const faults: ConfigurationFault[] = [];
+  const faults: CniConfigError[] = [];
   const files = await listFiles(directory).catch((error: unknown) => {
     faults.push({ path: directory, message: messageOf(error) });
     return [];
@@ -59,8 +59,8 @@ async function listFiles(directory: string): Promise<readonly string[]> {
 
 async function readNetwork(
   path: string,
-  plugins: Plugins,
-): Promise<NetworkConfiguration | Omit<ConfigurationFault, 'path'>> {
+  plugins: CniPlugins,
+): Promise<NetworkConfiguration | Omit<CniConfigError, 'path'>> {
   try {
     if ((await stat(path)).size > MAX_BYTES) return { message: 'it is larger than 1 MB' };
     const fields = parseWritten(await readTextFile(path));
@@ -84,11 +84,11 @@ function parseWritten(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    return parseWrittenJson(text);
+    return parseHandwrittenJson(text);
   }
 }
 
-async function findMissing(configuration: NetworkConfiguration, plugins: Plugins): Promise<string | undefined> {
+async function findMissing(configuration: NetworkConfiguration, plugins: CniPlugins): Promise<string | undefined> {
   for (const program of configuration.plugins.flatMap(programsOf))
     if ((await plugins.find(program)) === undefined) return program;
   return undefined;

@@ -1,11 +1,11 @@
 /** Selects the requested image among those in an archive. Pure. */
-import { type FoundImage, ImageFailure, type LayerPlace } from '../image-source.js';
+import { type ResolvedImage, ImageFailure, type LayerDescriptor } from '../image-source.js';
 
 const MAX_SHOWN = 5;
 
 /** An image in an archive, with the file name of each layer. */
-export interface ArchivedImage extends FoundImage {
-  readonly layers: readonly (LayerPlace & { readonly file: string })[];
+export interface ArchivedImage extends ResolvedImage {
+  readonly layers: readonly (LayerDescriptor & { readonly file: string })[];
 }
 
 /** Returns the image with that name, or the archive's only image regardless of its name. Throws ImageFailure. */

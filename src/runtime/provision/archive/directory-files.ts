@@ -2,7 +2,7 @@
 import { closeSync, constants, fstatSync, openSync, realpathSync } from 'node:fs';
 import { ArchiveFailure } from '../../archive/archive-failure.js';
 import { DirectoryStack } from '../../archive/directory-stack.js';
-import { bytesOf } from '../../fetcher/fetch-source.js';
+import { readFileRange } from '../../fetcher/fetch-source.js';
 import type { ArchiveFile, ArchiveFiles } from './archive-files.js';
 
 const FLAGS = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
@@ -22,7 +22,7 @@ export class DirectoryFiles implements ArchiveFiles {
     if (descriptor === undefined) return undefined;
     this.#open.push(descriptor);
     const { size } = fstatSync(descriptor);
-    return { size, bytes: () => bytesOf(descriptor) };
+    return { size, bytes: () => readFileRange(descriptor) };
   }
 
   close(): void {

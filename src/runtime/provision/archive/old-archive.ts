@@ -12,7 +12,7 @@ import type { ArchivedImage } from './choose-image.js';
 type Fields = Readonly<Record<string, unknown>>;
 
 /** Reads an image from a legacy archive. Returns undefined for other formats. Throws ImageFailure. */
-export async function readOldArchive(
+export async function readLegacyArchive(
   files: ArchiveFiles,
   reference: ImageReference,
 ): Promise<ArchivedImage | undefined> {

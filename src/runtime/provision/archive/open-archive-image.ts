@@ -2,22 +2,22 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Bytes } from '../../archive/byte-reader.js';
-import { type FoundImage, ImageFailure, type ImageSource, type LayerPlace } from '../image-source.js';
+import { type ResolvedImage, ImageFailure, type ImageSource, type LayerDescriptor } from '../image-source.js';
 import { canonicalName, type ImageReference } from '../reference.js';
 import type { ArchiveFiles } from './archive-files.js';
 import type { ArchivedImage } from './choose-image.js';
 import { DirectoryFiles } from './directory-files.js';
 import { readDockerArchive } from './docker-archive.js';
 import { readOciLayout } from './oci-layout.js';
-import { readOldArchive } from './old-archive.js';
+import { readLegacyArchive } from './old-archive.js';
 import { TarFiles } from './tar-files.js';
 
-export interface ArchivePlace {
+export interface ArchiveLocation {
   readonly directory: string;
   readonly reference: ImageReference;
 }
 
-export function openArchiveImage(place: ArchivePlace, stagingDir: string): ImageSource {
+export function openArchiveImage(place: ArchiveLocation, stagingDir: string): ImageSource {
   return new ArchiveImage(place, stagingDir);
 }
 
@@ -26,11 +26,11 @@ class ArchiveImage implements ImageSource {
   #image: ArchivedImage | undefined;
 
   constructor(
-    private readonly place: ArchivePlace,
+    private readonly place: ArchiveLocation,
     private readonly stagingDir: string,
   ) {}
 
-  async resolve(): Promise<FoundImage> {
+  async resolve(): Promise<ResolvedImage> {
     const { directory, reference } = this.place;
     const name = canonicalName(reference);
     this.#files = await openFiles(directory, name, this.stagingDir);
@@ -41,7 +41,7 @@ class ArchiveImage implements ImageSource {
     return this.#image;
   }
 
-  openLayer({ diffId }: LayerPlace): Bytes {
+  openLayer({ diffId }: LayerDescriptor): Bytes {
     const { file = '' } = this.#image?.layers.find((layer) => layer.diffId === diffId) ?? {};
     const found = this.#files?.find(file);
     if (found === undefined) throw new ImageFailure(`has no file ${JSON.stringify(file)} in its archive`);
@@ -58,7 +58,7 @@ async function readArchive(files: ArchiveFiles, reference: ImageReference): Prom
   const image =
     (await readOciLayout(files, name)) ??
     (await readDockerArchive(files, name)) ??
-    (await readOldArchive(files, reference));
+    (await readLegacyArchive(files, reference));
   if (image === undefined) throw new ImageFailure('has an archive that holds no image');
   return image;
 }

@@ -3,10 +3,10 @@ import { appendFileSync, closeSync, fstatSync, openSync, readSync, writeFileSync
 import { join, posix } from 'node:path';
 import type { Bytes } from '../../archive/byte-reader.js';
 import { DiskReserve } from '../../archive/disk-reserve.js';
-import { HEAD_BYTES, packingOf, unpacked } from '../../archive/packing.js';
+import { HEAD_BYTES, detectCompression, decompress } from '../../archive/packing.js';
 import type { TarHeader } from '../../archive/tar-header.js';
 import { TarReader } from '../../archive/tar-reader.js';
-import { bytesOf } from '../../fetcher/fetch-source.js';
+import { readFileRange } from '../../fetcher/fetch-source.js';
 import { ImageFailure } from '../image-source.js';
 import type { ArchiveFile, ArchiveFiles } from './archive-files.js';
 
@@ -40,7 +40,7 @@ export class TarFiles implements ArchiveFiles {
       entry = this.entries.get(entry.target);
     if (entry === undefined || 'target' in entry) return undefined;
     const { size, start } = entry;
-    return { size, bytes: () => bytesOf(this.descriptor, start, start + size) };
+    return { size, bytes: () => readFileRange(this.descriptor, start, start + size) };
   }
 
   close(): void {
@@ -54,12 +54,12 @@ async function decompressIfNeeded(path: string, stagingDir: string): Promise<str
   try {
     const head = Buffer.alloc(HEAD_BYTES);
     readSync(descriptor, head, 0, head.length, 0);
-    const compression = packingOf(head);
+    const compression = detectCompression(head);
     if (compression === undefined) return path;
     const target = join(stagingDir, 'image.tar');
     const reserve = new DiskReserve(stagingDir);
     writeFileSync(target, '', { mode: 0o600 });
-    for await (const chunk of unpacked(bytesOf(descriptor), compression)) {
+    for await (const chunk of decompress(readFileRange(descriptor), compression)) {
       reserve.spend(chunk.length, 0);
       appendFileSync(target, chunk);
     }
@@ -104,7 +104,7 @@ class SkippingBytes implements Bytes {
   async *[Symbol.asyncIterator](): AsyncGenerator<Buffer> {
     for (;;) {
       const start = this.#position;
-      for await (const piece of bytesOf(this.descriptor, start, start + READ_BYTES)) {
+      for await (const piece of readFileRange(this.descriptor, start, start + READ_BYTES)) {
         this.#position += piece.length;
         yield piece;
       }

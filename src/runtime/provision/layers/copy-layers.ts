@@ -4,12 +4,12 @@ import { DirectoryStack } from '../../archive/directory-stack.js';
 import { textOfName } from '../../archive/raw-name.js';
 import {
   type FileAttribute,
-  type LayerFacts,
-  type PlacedDirectory,
-  readLayerFacts,
+  type LayerMetadata,
+  type InitialDirectory,
+  readLayerMetadata,
   treeOf,
 } from '../store/layer-facts.js';
-import { isWhiteout, LayerTree, type NodeFacts } from './layer-tree.js';
+import { isWhiteout, LayerTree, type NodeMetadata } from './layer-tree.js';
 import { NodeMaker } from './node-maker.js';
 
 const ZEROS = Buffer.alloc(256 << 10);
@@ -19,7 +19,7 @@ export interface CopyJob {
   /** Diff ids, the base first. */
   readonly layers: readonly string[];
   /** Directories whose owner and mode are set after the copy, parents first. */
-  readonly directories: readonly PlacedDirectory[];
+  readonly directories: readonly InitialDirectory[];
   /** An empty directory. */
   readonly target: string;
 }
@@ -29,7 +29,7 @@ export async function copyLayers({ directories, layers, layersDir, target }: Cop
   const tree = new LayerTree(target, nodes);
   try {
     for (const diffId of layers) {
-      const copy = new LayerCopy(treeOf(layersDir, diffId), readLayerFacts(layersDir, diffId), tree);
+      const copy = new LayerCopy(treeOf(layersDir, diffId), readLayerMetadata(layersDir, diffId), tree);
       await copy.run();
     }
     const mtimeSecs = Math.floor(Date.now() / 1000);
@@ -51,7 +51,7 @@ class LayerCopy {
 
   constructor(
     source: string,
-    { attributes, opaque }: LayerFacts,
+    { attributes, opaque }: LayerMetadata,
     private readonly target: LayerTree,
   ) {
     this.#source = new DirectoryStack(source);
@@ -72,28 +72,28 @@ class LayerCopy {
     const here = this.#source.place(this.#source.enter(components), '.');
     for (const name of readdirSync(here, 'buffer').map(textOfName)) {
       const inner = [...components, name];
-      const place = this.#source.place(this.#source.enter(components), name);
-      const stats = lstatSync(place);
+      const location = this.#source.place(this.#source.enter(components), name);
+      const stats = lstatSync(location);
       const path = inner.join('/');
       if (stats.isDirectory()) {
         if (this.#opaque.has(path)) this.target.remove(path);
-        await this.target.makeDirectory(path, factsOf(stats));
+        await this.target.makeDirectory(path, metadataOf(stats));
         await this.#copyDirectory(inner);
-      } else await this.#copyEntry(path, place, stats);
+      } else await this.#copyEntry(path, location, stats);
       for (const { name: attribute, value } of this.#attributes.get(path) ?? [])
         await this.target.setAttribute(path, attribute, value);
     }
   }
 
-  async #copyEntry(path: string, place: Buffer, stats: Stats): Promise<void> {
-    const facts = factsOf(stats);
+  async #copyEntry(path: string, location: Buffer, stats: Stats): Promise<void> {
+    const metadata = metadataOf(stats);
     const firstName = stats.nlink > 1 ? this.#firstNames.get(stats.ino) : undefined;
     if (isWhiteout(stats)) this.target.remove(path);
-    else if (firstName !== undefined) this.target.makeSecondName(path, firstName);
-    else if (stats.isSymbolicLink()) this.target.makeLink(path, textOfName(readlinkSync(place, 'buffer')), facts);
-    else if (stats.size - stats.blocks * 512 > ZEROS.length) await this.#copySparseFile(path, place, stats);
-    else if (stats.isFile()) this.target.copyFile(path, place, stats.size, facts);
-    else await this.target.makeDevice(path, { mode: stats.mode, ...numbersOf(stats.rdev) }, facts);
+    else if (firstName !== undefined) this.target.makeHardLink(path, firstName);
+    else if (stats.isSymbolicLink()) this.target.makeLink(path, textOfName(readlinkSync(location, 'buffer')), metadata);
+    else if (stats.size - stats.blocks * 512 > ZEROS.length) await this.#copySparseFile(path, location, stats);
+    else if (stats.isFile()) this.target.copyFile(path, location, stats.size, metadata);
+    else await this.target.makeDevice(path, { mode: stats.mode, ...numbersOf(stats.rdev) }, metadata);
     this.#firstNames.set(stats.ino, path);
   }
 
@@ -108,12 +108,12 @@ class LayerCopy {
       }
       ftruncateSync(file, stats.size);
     } finally {
-      this.target.closeFile(file, factsOf(stats));
+      this.target.closeFile(file, metadataOf(stats));
     }
   }
 }
 
-function factsOf({ gid, mode, mtimeMs, uid }: Stats): NodeFacts {
+function metadataOf({ gid, mode, mtimeMs, uid }: Stats): NodeMetadata {
   return { mode: mode & 0o7777, uid, gid, mtimeSecs: mtimeMs / 1000 };
 }
 

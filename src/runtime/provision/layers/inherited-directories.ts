@@ -5,42 +5,42 @@
  */
 import { lstatSync } from 'node:fs';
 import { DirectoryStack } from '../../archive/directory-stack.js';
-import { type LayerFacts, type Ownership, type PlacedDirectory, treeOf } from '../store/layer-facts.js';
+import { type LayerMetadata, type Ownership, type InitialDirectory, treeOf } from '../store/layer-facts.js';
 
-const USUAL: Ownership = { mode: 0o755, uid: 0, gid: 0 };
+const DEFAULT_OWNERSHIP: Ownership = { mode: 0o755, uid: 0, gid: 0 };
 /** Limit on implicit directories, as protection against malicious images. */
 const MAX_DIRECTORIES = 10_000;
 
 export interface KnownLayer {
   readonly diffId: string;
-  readonly facts: LayerFacts;
+  readonly facts: LayerMetadata;
 }
 
 /**
  * Returns the directories to create in the upper layer, starting with the root. `layers` starts with the base layer.
  */
-export function findInheritedDirectories(layersDir: string, layers: readonly KnownLayer[]): readonly PlacedDirectory[] {
-  const topFirst = layers.toReversed().map(({ diffId, facts }) => new SeenLayer(treeOf(layersDir, diffId), facts));
+export function findInheritedDirectories(layersDir: string, layers: readonly KnownLayer[]): readonly InitialDirectory[] {
+  const topFirst = layers.toReversed().map(({ diffId, facts }) => new LayerView(treeOf(layersDir, diffId), facts));
   try {
     const implied = new Set(layers.flatMap(({ facts }) => facts.implied.slice(0, MAX_DIRECTORIES)));
     const wanted = new Set(['']);
     for (const path of [...implied].slice(0, MAX_DIRECTORIES))
       if (isInherited(path, topFirst)) for (const above of withParents(path)) wanted.add(above);
-    return [...wanted].sort().map((path) => ({ path, ...(findOwnership(path, topFirst) ?? USUAL) }));
+    return [...wanted].sort().map((path) => ({ path, ...(findOwnership(path, topFirst) ?? DEFAULT_OWNERSHIP) }));
   } finally {
     for (const layer of topFirst) layer.close();
   }
 }
 
 /** Whether an implicit directory would mask a different owner or mode from a lower layer. */
-function isInherited(path: string, topFirst: readonly SeenLayer[]): boolean {
+function isInherited(path: string, topFirst: readonly LayerView[]): boolean {
   const upper = topFirst.find((layer) => layer.look(path) !== 'nothing');
   if (upper?.look(path) !== 'implied') return false;
-  const { gid, mode, uid } = findOwnership(path, topFirst) ?? USUAL;
-  return mode !== USUAL.mode || uid !== USUAL.uid || gid !== USUAL.gid;
+  const { gid, mode, uid } = findOwnership(path, topFirst) ?? DEFAULT_OWNERSHIP;
+  return mode !== DEFAULT_OWNERSHIP.mode || uid !== DEFAULT_OWNERSHIP.uid || gid !== DEFAULT_OWNERSHIP.gid;
 }
 
-function findOwnership(path: string, topFirst: readonly SeenLayer[]): Ownership | undefined {
+function findOwnership(path: string, topFirst: readonly LayerView[]): Ownership | undefined {
   for (const layer of topFirst) {
     const found = layer.look(path);
     if (typeof found === 'object') return found;
@@ -55,12 +55,12 @@ function withParents(path: string): readonly string[] {
   return components.map((_, i) => components.slice(0, i + 1).join('/'));
 }
 
-class SeenLayer {
+class LayerView {
   readonly #directories: DirectoryStack;
   readonly #implied: ReadonlySet<string>;
   readonly #opaque: ReadonlySet<string>;
 
-  constructor(tree: string, { implied, opaque }: LayerFacts) {
+  constructor(tree: string, { implied, opaque }: LayerMetadata) {
     this.#directories = new DirectoryStack(tree);
     this.#implied = new Set(implied);
     this.#opaque = new Set(opaque);

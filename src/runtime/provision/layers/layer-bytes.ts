@@ -1,15 +1,15 @@
 /** Decompresses a layer stream while counting its bytes and hashing both the compressed and the uncompressed data. */
 import type { Bytes } from '../../archive/byte-reader.js';
-import { HEAD_BYTES, packingOf, unpacked } from '../../archive/packing.js';
+import { HEAD_BYTES, detectCompression, decompress } from '../../archive/packing.js';
 import { DigestSum } from '../digest.js';
-import { ImageFailure, type LayerPlace } from '../image-source.js';
+import { ImageFailure, type LayerDescriptor } from '../image-source.js';
 
 export class LayerBytes {
   readonly #packed = new DigestSum();
   readonly #plain = new DigestSum();
 
   constructor(
-    private readonly layer: LayerPlace,
+    private readonly layer: LayerDescriptor,
     private readonly onBytes: (count: number) => void,
   ) {}
 
@@ -46,7 +46,7 @@ export class LayerBytes {
 
 async function plainBytes(source: AsyncGenerator<Buffer>): Promise<Bytes> {
   const head = await headOf(source);
-  return unpacked(joined(head, source), packingOf(head));
+  return decompress(joined(head, source), detectCompression(head));
 }
 
 async function headOf(source: AsyncGenerator<Buffer>): Promise<Buffer> {

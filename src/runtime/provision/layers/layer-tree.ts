@@ -24,18 +24,18 @@ import { posix } from 'node:path';
 import { ArchiveFailure } from '../../archive/archive-failure.js';
 import { DirectoryStack } from '../../archive/directory-stack.js';
 import { DiskReserve } from '../../archive/disk-reserve.js';
-import { componentsIn, noFileName, shortName } from '../../archive/entry-path.js';
+import { splitEntryPath, invalidFileName, shortName } from '../../archive/entry-path.js';
 import { isSameFile, resolveDirectory } from '../../archive/links.js';
 import { bytesOfPath } from '../../archive/raw-name.js';
 import { writeAt } from '../../fetcher/sandbox-tree.js';
-import { reasonOf } from '../../reason-of.js';
-import type { FileAttribute, LayerFacts, Ownership } from '../store/layer-facts.js';
+import { describeSystemError } from '../../reason-of.js';
+import type { FileAttribute, LayerMetadata, Ownership } from '../store/layer-facts.js';
 import type { Device, NodeMaker } from './node-maker.js';
 
 const { O_CREAT, O_EXCL, O_NOFOLLOW, O_WRONLY } = constants;
 const WHITEOUT: Device = { mode: constants.S_IFCHR, major: 0, minor: 0 };
 
-export interface NodeFacts extends Ownership {
+export interface NodeMetadata extends Ownership {
   readonly mtimeSecs: number;
 }
 
@@ -44,7 +44,7 @@ export class LayerTree {
   /** A second stack, for resolving the sources of hard links. */
   readonly #named: DirectoryStack;
   readonly #reserve: DiskReserve;
-  readonly #directories = new Map<string, NodeFacts>();
+  readonly #directories = new Map<string, NodeMetadata>();
   readonly #implied = new Set(['']);
   readonly #opaque = new Set<string>();
   readonly #attributes = new Map<string, FileAttribute[]>();
@@ -77,43 +77,43 @@ export class LayerTree {
     writeAt(file, data, position);
   }
 
-  closeFile(file: number, facts: NodeFacts | undefined): void {
-    if (facts !== undefined) this.#own(file, facts, 0o600);
+  closeFile(file: number, metadata: NodeMetadata | undefined): void {
+    if (metadata !== undefined) this.#own(file, metadata, 0o600);
     closeSync(file);
   }
 
   /** Copies an immutable file, as a reflink if the file system supports it. */
-  copyFile(path: string, source: Buffer, size: number, facts: NodeFacts): void {
+  copyFile(path: string, source: Buffer, size: number, metadata: NodeMetadata): void {
     this.#reserve.spend(size, 0);
     const file = this.#make(path, (place) => {
       copyFileSync(source, place, constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE);
       return openSync(place, O_NOFOLLOW | constants.O_RDONLY);
     });
-    this.closeFile(file, facts);
+    this.closeFile(file, metadata);
   }
 
   /** Removes a path recursively. */
   remove(path: string): void {
     const components = componentsOf(path);
-    if (this.#look(components) !== undefined) this.#remove(components);
+    if (this.#lstat(components) !== undefined) this.#remove(components);
   }
 
   /**
    * Creates a directory. `finish` applies its metadata, because new entries change its mtime and its mode may deny
    * writes.
    */
-  async makeDirectory(path: string, facts: NodeFacts): Promise<void> {
+  async makeDirectory(path: string, metadata: NodeMetadata): Promise<void> {
     const components = componentsOf(path);
-    const existing = components.length === 0 ? undefined : this.#look(components);
+    const existing = components.length === 0 ? undefined : this.#lstat(components);
     if (existing?.isDirectory() === false) this.#remove(components);
     this.#enter(components);
-    this.#directories.set(components.join('/'), facts);
+    this.#directories.set(components.join('/'), metadata);
     this.#implied.delete(components.join('/'));
     if (existing !== undefined && isWhiteout(existing)) await this.#makeOpaque(components);
   }
 
   /** Creates a symbolic link with any target. */
-  makeLink(path: string, target: string, { gid, mtimeSecs, uid }: NodeFacts): void {
+  makeLink(path: string, target: string, { gid, mtimeSecs, uid }: NodeMetadata): void {
     this.#make(path, (place) => {
       symlinkSync(bytesOfPath(target), place);
       if (this.#isRoot) lchownSync(place, uid, gid);
@@ -122,11 +122,11 @@ export class LayerTree {
   }
 
   /** Creates a hard link to a file of this layer. */
-  makeSecondName(path: string, existing: string): void {
+  makeHardLink(path: string, existing: string): void {
     const [parents, name] = splitPath(existing);
     const source = () => this.#named.place(this.#named.enter(parents), name);
     try {
-      if (isSameFile(source(), this.#placeOf(componentsOf(path)))) return;
+      if (isSameFile(source(), this.#locate(componentsOf(path)))) return;
       // Freeing the name closes the directories of the source.
       const place = this.#free(path);
       linkSync(source(), place);
@@ -135,7 +135,7 @@ export class LayerTree {
     }
   }
 
-  async makeDevice(path: string, device: Device, { gid, mtimeSecs, uid }: NodeFacts): Promise<void> {
+  async makeDevice(path: string, device: Device, { gid, mtimeSecs, uid }: NodeMetadata): Promise<void> {
     const place = this.#free(path);
     try {
       await this.nodes.makeDevice(place, device);
@@ -149,8 +149,8 @@ export class LayerTree {
   /** Hides a path of lower layers. An entry of this layer with the same name remains, regardless of archive order. */
   async makeWhiteout(path: string): Promise<void> {
     const components = componentsOf(path);
-    const existing = this.#look(components);
-    if (existing === undefined) await this.nodes.makeDevice(this.#placeOf(components), WHITEOUT);
+    const existing = this.#lstat(components);
+    if (existing === undefined) await this.nodes.makeDevice(this.#locate(components), WHITEOUT);
     else if (existing.isDirectory()) await this.#makeOpaque(components);
   }
 
@@ -165,7 +165,7 @@ export class LayerTree {
   async setAttribute(path: string, name: string, value: string): Promise<void> {
     const components = componentsOf(path);
     try {
-      await this.nodes.setAttribute(this.#placeOf(components), name, bytesOfPath(value));
+      await this.nodes.setAttribute(this.#locate(components), name, bytesOfPath(value));
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
       if (code === 'ENOTSUP' || (code === 'EPERM' && !this.#isRoot)) return;
@@ -176,11 +176,11 @@ export class LayerTree {
   }
 
   /** Applies the deferred directory metadata and returns the layer's metadata. */
-  finish(): Omit<LayerFacts, 'bytes'> {
+  finish(): Omit<LayerMetadata, 'bytes'> {
     const deepestFirst = [...this.#directories].sort(([a], [b]) => depthOf(b) - depthOf(a));
-    for (const [path, facts] of deepestFirst) {
+    for (const [path, metadata] of deepestFirst) {
       if (!this.#isDirectory(path)) continue;
-      this.#own(this.#written.enter(componentsOf(path)), facts, 0o700);
+      this.#own(this.#written.enter(componentsOf(path)), metadata, 0o700);
     }
     const isDirectory = (path: string) => this.#isDirectory(path);
     return {
@@ -203,12 +203,12 @@ export class LayerTree {
   }
 
   /**
-   * Applies owner, mode and mtime. Without root, the mode bits in `least` are added so that the agent can still copy
+   * Applies owner, mode and mtime. Without root, the mode bits in `minMode` are added so that the agent can still copy
    * and delete the entry.
    */
-  #own(descriptor: number, { gid, mode, mtimeSecs, uid }: NodeFacts, least: number): void {
+  #own(descriptor: number, { gid, mode, mtimeSecs, uid }: NodeMetadata, minMode: number): void {
     if (this.#isRoot) fchownSync(descriptor, uid, gid);
-    fchmodSync(descriptor, this.#isRoot ? mode : mode | least);
+    fchmodSync(descriptor, this.#isRoot ? mode : mode | minMode);
     futimesSync(descriptor, mtimeSecs, mtimeSecs);
   }
 
@@ -224,19 +224,19 @@ export class LayerTree {
   /** Removes any existing entry at `path` and returns the location for a new one. */
   #free(path: string): Buffer {
     const components = componentsOf(path);
-    if (components.length === 0) throw noFileName(path);
+    if (components.length === 0) throw invalidFileName(path);
     this.#reserve.spend(0, 1);
-    if (this.#look(components) !== undefined) this.#remove(components);
-    return this.#placeOf(components);
+    if (this.#lstat(components) !== undefined) this.#remove(components);
+    return this.#locate(components);
   }
 
-  #look(components: readonly string[]): Stats | undefined {
-    return lstatSync(this.#placeOf(components), { throwIfNoEntry: false });
+  #lstat(components: readonly string[]): Stats | undefined {
+    return lstatSync(this.#locate(components), { throwIfNoEntry: false });
   }
 
   #remove(components: readonly string[]): void {
     this.#named.leave();
-    rmSync(this.#placeOf(components), { recursive: true });
+    rmSync(this.#locate(components), { recursive: true });
     this.#attributes.delete(components.join('/'));
   }
 
@@ -250,7 +250,7 @@ export class LayerTree {
     }
   }
 
-  #placeOf(components: readonly string[]): Buffer {
+  #locate(components: readonly string[]): Buffer {
     return this.#written.place(this.#enter(components.slice(0, -1)), components.at(-1) ?? '.');
   }
 
@@ -277,7 +277,7 @@ function splitPath(path: string): readonly [parents: readonly string[], name: st
 }
 
 function componentsOf(path: string): readonly string[] {
-  return componentsIn('layer', path);
+  return splitEntryPath('layer', path);
 }
 
 function depthOf(path: string): number {
@@ -286,5 +286,5 @@ function depthOf(path: string): number {
 
 function failureOf(what: string, path: string, error: unknown): ArchiveFailure {
   if (error instanceof ArchiveFailure) return error;
-  return new ArchiveFailure(`cannot ${what} ${shortName(path)}: ${reasonOf(error)}`, { cause: error });
+  return new ArchiveFailure(`cannot ${what} ${shortName(path)}: ${describeSystemError(error)}`, { cause: error });
 }

@@ -3,8 +3,8 @@ import { mkdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { messageOf } from '../../../base/error.js';
 import type { Bytes } from '../../archive/byte-reader.js';
-import { ImageFailure, type LayerPlace } from '../image-source.js';
-import { layerDir, writeLayerFacts } from '../store/layer-facts.js';
+import { ImageFailure, type LayerDescriptor } from '../image-source.js';
+import { layerDir, writeLayerMetadata } from '../store/layer-facts.js';
 import { LayerBytes } from './layer-bytes.js';
 import { LayerTree } from './layer-tree.js';
 import { NodeMaker } from './node-maker.js';
@@ -21,7 +21,7 @@ export interface LayerDirs {
 
 /** Throws ImageFailure. */
 export async function storeLayer(
-  layer: LayerPlace,
+  layer: LayerDescriptor,
   source: Bytes,
   { layersDir, stagingDir }: LayerDirs,
   onBytes: (count: number) => void,
@@ -34,7 +34,7 @@ export async function storeLayer(
   try {
     const facts = await unpackLayer(bytes.plain(source), writer);
     bytes.check();
-    writeLayerFacts(stagingDir, facts);
+    writeLayerMetadata(stagingDir, facts);
     renameSync(stagingDir, layerDir(layersDir, layer.diffId));
   } catch (error) {
     if (error instanceof ImageFailure) throw error;

@@ -3,8 +3,8 @@ import { constants, ftruncateSync } from 'node:fs';
 import { ArchiveFailure } from '../../archive/archive-failure.js';
 import type { Bytes } from '../../archive/byte-reader.js';
 import { type TarEntry, TarReader } from '../../archive/tar-reader.js';
-import type { LayerFacts } from '../store/layer-facts.js';
-import type { LayerTree, NodeFacts } from './layer-tree.js';
+import type { LayerMetadata } from '../store/layer-facts.js';
+import type { LayerTree, NodeMetadata } from './layer-tree.js';
 
 /** The name prefix of a whiteout, which deletes a file of lower layers. */
 const WHITEOUT = '.wh.';
@@ -19,10 +19,10 @@ const DEVICE_TYPES: Readonly<Record<string, number>> = {
   6: constants.S_IFIFO,
 };
 /** Allowed devices, which every container has in /dev anyway. Others could expose the host's disks. */
-const HARMLESS: readonly string[] = ['3 1:3', '3 1:5', '3 1:7', '3 1:8', '3 1:9', '3 5:0', '3 5:2', '6 0:0'];
+const ALLOWED_DEVICES: readonly string[] = ['3 1:3', '3 1:5', '3 1:7', '3 1:8', '3 1:9', '3 5:0', '3 5:2', '6 0:0'];
 
 /** Throws ArchiveFailure. */
-export async function unpackLayer(source: Bytes, tree: LayerTree): Promise<LayerFacts> {
+export async function unpackLayer(source: Bytes, tree: LayerTree): Promise<LayerMetadata> {
   const reader = new TarReader(source, true);
   let bytes = 0;
   try {
@@ -51,25 +51,25 @@ async function unpackWhiteout(parent: string, name: string, tree: LayerTree): Pr
 }
 
 async function unpackNode(entry: TarEntry, reader: TarReader, tree: LayerTree): Promise<number> {
-  const facts = factsOf(entry);
+  const metadata = metadataOf(entry);
   switch (entry.type) {
     case '0':
-      await unpackFile(entry, reader, tree, facts);
+      await unpackFile(entry, reader, tree, metadata);
       await setAttributes(entry, tree);
       return entry.storedBytes;
     case '1':
-      tree.makeSecondName(entry.path, tree.resolve(entry.linkPath));
+      tree.makeHardLink(entry.path, tree.resolve(entry.linkPath));
       return 0;
     case '2':
-      tree.makeLink(entry.path, entry.linkPath, facts);
+      tree.makeLink(entry.path, entry.linkPath, metadata);
       return 0;
     case '3':
     case '4':
     case '6':
-      await unpackDevice(entry, tree, facts);
+      await unpackDevice(entry, tree, metadata);
       return 0;
     case '5':
-      await tree.makeDirectory(entry.path, facts);
+      await tree.makeDirectory(entry.path, metadata);
       await setAttributes(entry, tree);
       return 0;
     default:
@@ -77,7 +77,7 @@ async function unpackNode(entry: TarEntry, reader: TarReader, tree: LayerTree): 
   }
 }
 
-async function unpackFile(entry: TarEntry, reader: TarReader, tree: LayerTree, facts: NodeFacts): Promise<void> {
+async function unpackFile(entry: TarEntry, reader: TarReader, tree: LayerTree, metadata: NodeMetadata): Promise<void> {
   const file = tree.createFile(entry.path);
   let isWhole = false;
   try {
@@ -85,16 +85,16 @@ async function unpackFile(entry: TarEntry, reader: TarReader, tree: LayerTree, f
     if (entry.storedBytes < entry.size) ftruncateSync(file, entry.size);
     isWhole = true;
   } finally {
-    tree.closeFile(file, isWhole ? facts : undefined);
+    tree.closeFile(file, isWhole ? metadata : undefined);
   }
 }
 
-async function unpackDevice(entry: TarEntry, tree: LayerTree, facts: NodeFacts): Promise<void> {
+async function unpackDevice(entry: TarEntry, tree: LayerTree, metadata: NodeMetadata): Promise<void> {
   const { major, minor } = entry.device;
-  const isHarmless = HARMLESS.includes(`${entry.type} ${major}:${minor}`);
+  const isHarmless = ALLOWED_DEVICES.includes(`${entry.type} ${major}:${minor}`);
   if (isHarmless) {
-    const mode = (DEVICE_TYPES[entry.type] ?? 0) | facts.mode;
-    await tree.makeDevice(entry.path, { mode, major, minor }, facts);
+    const mode = (DEVICE_TYPES[entry.type] ?? 0) | metadata.mode;
+    await tree.makeDevice(entry.path, { mode, major, minor }, metadata);
   } else await tree.makeWhiteout(entry.path);
 }
 
@@ -109,7 +109,7 @@ async function setAttributes({ extended, path }: TarEntry, tree: LayerTree): Pro
   }
 }
 
-function factsOf({ gid, mode, mtimeSecs, path, uid }: TarEntry): NodeFacts {
+function metadataOf({ gid, mode, mtimeSecs, path, uid }: TarEntry): NodeMetadata {
   const isOwned = [uid, gid].every((id) => Number.isInteger(id) && id >= 0 && id <= MAX_ID);
   if (!isOwned) throw new ArchiveFailure(`the owner of ${JSON.stringify(path)} makes no sense`);
   return { mode: mode & 0o7777, uid, gid, mtimeSecs: Math.min(Math.max(0, mtimeSecs), LATEST_SECS) };

@@ -3,8 +3,8 @@ import type { IncomingMessage } from 'node:http';
 import { ImageFailure } from '../image-source.js';
 import { type Challenge, parseChallenges } from './challenge.js';
 import { type Credentials, isUsable } from './docker-config.js';
-import type { RegistryPlace } from './places.js';
-import { adviseOn } from './refusal.js';
+import type { RegistryEndpoint } from './places.js';
+import { credentialsAdvice } from './refusal.js';
 import { basicHeader, requestToken } from './token-request.js';
 import { discard, type RegistryTransport, type RequestLimits, resolveSecurely } from './transport.js';
 
@@ -16,7 +16,7 @@ export class Authorizer {
 
   /** The repository is empty for a server that is not a registry, such as blob storage. */
   constructor(
-    private readonly endpoint: RegistryPlace,
+    private readonly endpoint: RegistryEndpoint,
     readonly credentials: Credentials,
     private readonly transport: RegistryTransport,
   ) {
@@ -89,7 +89,7 @@ export class Authorizer {
       limits,
     });
     if (token === undefined)
-      throw new ImageFailure(`refused by ${name}: it gives no token (${status})`, adviseOn(this));
+      throw new ImageFailure(`refused by ${name}: it gives no token (${status})`, credentialsAdvice(this));
     this.#identityToken &&= refreshToken ?? this.#identityToken;
     this.#hasIssuedToken = true;
     return token;

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { rootCertificates, type UrlTls } from '../../../net/dial.js';
 import { listDirectory, trustedCertificates } from '../../fetcher/trusted-certificates.js';
-import { reasonOf } from '../../reason-of.js';
+import { describeSystemError } from '../../reason-of.js';
 import { ImageFailure } from '../image-source.js';
 
 /** Returns the machine's CAs plus those of all `hosts`, and the first client certificate. Throws ImageFailure. */
@@ -24,6 +24,6 @@ function readPem(path: string): string | undefined {
     return readFileSync(path, 'utf8');
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EACCES') return undefined;
-    throw new ImageFailure(`cannot be pulled: failed to read ${path}: ${reasonOf(error)}`, undefined, error);
+    throw new ImageFailure(`cannot be pulled: failed to read ${path}: ${describeSystemError(error)}`, undefined, error);
   }
 }

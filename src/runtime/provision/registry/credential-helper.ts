@@ -12,7 +12,7 @@ import {
   parseStringFields,
   serverAddressOf,
 } from './docker-config.js';
-import type { RegistryPlace } from './places.js';
+import type { RegistryEndpoint } from './places.js';
 
 const TIMEOUT_MS = 30_000;
 const MAX_MESSAGE_CHARS = 200;
@@ -39,7 +39,7 @@ export function configsOf({ agentConfig, taskConfigs }: CredentialSources): read
  */
 export async function queryCredentialHelper(
   { agentConfig, runsHelpers, taskConfigs }: CredentialSources,
-  endpoint: Pick<RegistryPlace, 'name' | 'repository'>,
+  endpoint: Pick<RegistryEndpoint, 'name' | 'repository'>,
   signal: AbortSignal,
 ): Promise<Credentials | undefined> {
   if (runsHelpers !== true || agentConfig === undefined) return undefined;

@@ -1,6 +1,6 @@
 /** Names and passwords for registries, as `docker login` leaves them: `config.json`, or the older `.dockercfg`. Pure. */
 import { ImageFailure } from '../image-source.js';
-import { isNameOf, isOfHub, type RegistryPlace } from './places.js';
+import { isNameOf, isDockerHub, type RegistryEndpoint } from './places.js';
 
 export interface Credentials {
   /** Basic credentials as `name:password`. */
@@ -19,17 +19,17 @@ export interface Credentials {
 }
 
 type Fields = Readonly<Record<string, unknown>>;
-type Place = Pick<RegistryPlace, 'name' | 'repository'>;
+type Repository = Pick<RegistryEndpoint, 'name' | 'repository'>;
 
 /**
  * Returns the credentials from the first configuration that has any for the registry. Throws ImageFailure, without
  * quoting the configuration.
  */
-export function findCredentials(texts: readonly string[], place: Place): Credentials | undefined {
+export function findCredentials(texts: readonly string[], place: Repository): Credentials | undefined {
   const found = texts.map(readConfig).flatMap((config) => {
     const entries = entriesFor(place, 'auths' in config ? config.auths : config);
     const [known] = entries.flatMap((entry) => readCredentials(entry) ?? []);
-    return known ?? keeperOf(config, place, entries.length > 0) ?? [];
+    return known ?? helperOf(config, place, entries.length > 0) ?? [];
   });
   return found.find(isUsable) ?? found[0];
 }
@@ -40,16 +40,16 @@ export function isUsable({ basic, identityToken, registryToken }: Credentials): 
 }
 
 /** Returns the credential helper that a configuration names for a registry. Throws as `findCredentials` does. */
-export function findHelper(text: string, endpoint: Place): string | undefined {
+export function findHelper(text: string, endpoint: Repository): string | undefined {
   const config = readConfig(text);
   // A helper may ignore the port, and a task that names `HOST:80` must not have the password of HOST sent in plaintext.
   const usesStore = !endpoint.name.endsWith(':80') || entriesFor(endpoint, config.auths).length > 0;
-  return keeperOf(config, endpoint, usesStore)?.keeper;
+  return helperOf(config, endpoint, usesStore)?.keeper;
 }
 
 /** The name under which `docker login` stores a registry's credentials. */
 export function serverAddressOf(name: string): string {
-  return isOfHub(name) ? 'https://index.docker.io/v1/' : name;
+  return isDockerHub(name) ? 'https://index.docker.io/v1/' : name;
 }
 
 export function splitBasic(pair: string): { readonly username: string; readonly password: string } {
@@ -88,7 +88,7 @@ function readConfig(text: string): Fields {
 /**
  * Returns the matching entries, most specific first. Podman also keys credentials by namespace, as in `quay.io/shop`.
  */
-function entriesFor({ name, repository }: Place, entries: unknown): readonly unknown[] {
+function entriesFor({ name, repository }: Repository, entries: unknown): readonly unknown[] {
   return Object.entries(entries ?? {})
     .map(([key, entry]) => ({ key, entry, part: partOf(key) }))
     .filter(({ key, part }) => isNameOf(key, name) && `${repository}/`.startsWith(part))
@@ -105,7 +105,7 @@ function partOf(key: string): string {
   return path === '' || key.includes('://') || /^v[12]$/.test(path) ? '' : `${path}/`;
 }
 
-function keeperOf({ credHelpers, credsStore }: Fields, place: Place, isKnown: boolean): Credentials | undefined {
+function helperOf({ credHelpers, credsStore }: Fields, place: Repository, isKnown: boolean): Credentials | undefined {
   const keeper = entriesFor(place, credHelpers)[0] ?? (isKnown ? credsStore : undefined);
   return isText(keeper) ? { keeper } : undefined;
 }

@@ -4,8 +4,8 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { formatSpan } from '../../../base/text/format.js';
-import { timerDelay } from '../../../base/timer-delay.js';
-import { reasonOf } from '../../reason-of.js';
+import { clampTimerDelay } from '../../../base/timer-delay.js';
+import { describeSystemError } from '../../reason-of.js';
 import { ImageFailure } from '../image-source.js';
 import { RetryableStatus } from './refusal.js';
 import type { RegistryClient } from './registry-client.js';
@@ -61,7 +61,7 @@ export class Failover {
     const [source] = this.#queue();
     if (source === undefined) throw this.#summarize();
     const waitMs = source.dueAtMs - performance.now();
-    if (waitMs > 0) await delay(timerDelay(Math.ceil(waitMs)), undefined, { signal });
+    if (waitMs > 0) await delay(clampTimerDelay(Math.ceil(waitMs)), undefined, { signal });
     const { client, failures } = source;
     if (failures === 0) source.failingSinceMs = performance.now();
     const isUntriedMirror = client !== this.registry && !client.hasResponded && failures === 0;
@@ -85,7 +85,7 @@ export class Failover {
     const retryAfterMs = retryAfterOf(error);
     const note = retryAfterMs > 0 ? ` (Retry-After: ${formatSpan(retryAfterMs)})` : '';
     source.failure = new ImageFailure(
-      `cannot be had from ${source.client.name}: ${reasonOf(error)}${note}`,
+      `cannot be had from ${source.client.name}: ${describeSystemError(error)}${note}`,
       undefined,
       error,
     );

@@ -1,13 +1,13 @@
 /** An image in a registry that speaks the protocol v2 of Docker and OCI, or in a mirror of it. */
 import { digestOf } from '../digest.js';
-import { type FoundImage, ImageFailure, type ImageSource, type LayerPlace } from '../image-source.js';
+import { type ResolvedImage, ImageFailure, type ImageSource, type LayerDescriptor } from '../image-source.js';
 import { choosePlatform, type ImageManifest, layersOf, MANIFEST_TYPES, readManifest } from '../manifest.js';
 import type { ImageReference } from '../reference.js';
 import { BlobDownload } from './blob-download.js';
 import { type Credentials, findCredentials } from './docker-config.js';
 import { Failover } from './failover.js';
 import { explainMissing } from './missing-image.js';
-import { placesOf, type RegistryChoice, type RegistryPlace } from './places.js';
+import { registryEndpointsOf, type RegistryChoice, type RegistryEndpoint } from './places.js';
 import { RegistryClient } from './registry-client.js';
 import type { RequestLimits } from './transport.js';
 
@@ -50,12 +50,12 @@ class RegistryImage implements ImageSource {
     this.#options = options;
   }
 
-  async resolve(signal: AbortSignal): Promise<FoundImage> {
+  async resolve(signal: AbortSignal): Promise<ResolvedImage> {
     const { certsDir, dockerConfigs, helperCredentials = {}, reference, stallTimeoutMs } = this.#options;
     const fromHelpers = new Map(Object.entries(helperCredentials));
-    const credentialsFor = (endpoint: RegistryPlace) =>
+    const credentialsFor = (endpoint: RegistryEndpoint) =>
       fromHelpers.get(endpoint.name) ?? findCredentials(dockerConfigs, endpoint);
-    const clients = placesOf(reference, this.#options).map(
+    const clients = registryEndpointsOf(reference, this.#options).map(
       (endpoint) => new RegistryClient(endpoint, { certsDir, credentialsFor }),
     );
     this.#registry = clients.at(-1);
@@ -77,7 +77,7 @@ class RegistryImage implements ImageSource {
     }
   }
 
-  async *openLayer({ data, digest = '', size = 0, urls }: LayerPlace, signal: AbortSignal): AsyncGenerator<Buffer> {
+  async *openLayer({ data, digest = '', size = 0, urls }: LayerDescriptor, signal: AbortSignal): AsyncGenerator<Buffer> {
     const download = new BlobDownload({ data, digest, size, urls });
     const failover = new Failover(this.#sources, this.#registry, {
       signal,
@@ -121,7 +121,7 @@ async function fetchConfig(
   partial: PartialImage,
   registry: RegistryClient,
   limits: RequestLimits,
-): Promise<FoundImage> {
+): Promise<ResolvedImage> {
   const { configChunks, configDownload, digest, manifest } = partial;
   for await (const chunk of configDownload.restFrom(registry, limits)) configChunks.push(chunk);
   const config = Buffer.concat(configChunks);

@@ -2,7 +2,7 @@
 import { ImageFailure } from '../image-source.js';
 import type { ImageReference } from '../reference.js';
 
-export interface RegistryPlace {
+export interface RegistryEndpoint {
   /** The URL origin, such as `https://registry.lan:5000`. */
   readonly origin: string;
   /** `host` or `host:port`, as used in messages and credential files. No port implies HTTPS. */
@@ -21,20 +21,20 @@ const HUB = 'docker.io';
 const HUB_ORIGIN = 'https://registry-1.docker.io';
 
 /** Returns the endpoints to try: the mirrors, then the registry. Throws ImageFailure. */
-export function placesOf(
+export function registryEndpointsOf(
   reference: ImageReference,
   { defaultRegistry, mirrors = {} }: RegistryChoice,
-): RegistryPlace[] {
+): RegistryEndpoint[] {
   const own = reference.registry === undefined ? defaultRegistry : urlOf(reference.registry);
-  const place = placeAt(own, reference.repository);
-  const isHub = isOfHub(place.name);
-  const repository = isHub && !place.repository.includes('/') ? `library/${place.repository}` : place.repository;
-  const before = Object.entries(mirrors).flatMap(([written, urls]) => (isNameOf(written, place.name) ? urls : []));
-  return [...before.map((url) => placeAt(url, repository)), { ...place, repository }];
+  const endpoint = endpointAt(own, reference.repository);
+  const isHub = isDockerHub(endpoint.name);
+  const repository = isHub && !endpoint.repository.includes('/') ? `library/${endpoint.repository}` : endpoint.repository;
+  const before = Object.entries(mirrors).flatMap(([written, urls]) => (isNameOf(written, endpoint.name) ? urls : []));
+  return [...before.map((url) => endpointAt(url, repository)), { ...endpoint, repository }];
 }
 
 /** Whether the host belongs to Docker Hub, which has several names. */
-export function isOfHub(name: string): boolean {
+export function isDockerHub(name: string): boolean {
   return name === HUB || name.endsWith(`.${HUB}`);
 }
 
@@ -42,7 +42,7 @@ export function isOfHub(name: string): boolean {
 export function isNameOf(written: string, name: string): boolean {
   const [, scheme, text = ''] = /^(?:(https?):\/\/)?([^/]*)/.exec(written.toLowerCase()) ?? [];
   const host = scheme === 'http' && !/:\d+$/.test(text) ? `${text}:80` : text.replace(/:443$/, '');
-  return host === name.toLowerCase() || (isOfHub(host) && isOfHub(name));
+  return host === name.toLowerCase() || (isDockerHub(host) && isDockerHub(name));
 }
 
 export function isLoopback(hostname: string): boolean {
@@ -58,7 +58,7 @@ function urlOf(registry: string): string {
 }
 
 /** Builds an endpoint. The URL's path becomes a repository prefix, for proxies that serve several registries. */
-function placeAt(address: string, repository: string): RegistryPlace {
+function endpointAt(address: string, repository: string): RegistryEndpoint {
   const url = URL.canParse(address) ? new URL(address) : undefined;
   if (url === undefined || !/^https?:$/.test(url.protocol))
     throw new ImageFailure(`cannot be had: ${JSON.stringify(address)} is no address of a registry`);

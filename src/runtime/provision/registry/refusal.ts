@@ -27,26 +27,26 @@ export function isRetryable({ statusCode = 0 }: IncomingMessage): boolean {
 }
 
 /** A registry and the credentials that are used for it. */
-export interface Acquaintance {
+export interface RegistryIdentity {
   /** The registry's `host` or `host:port`. */
   readonly name: string;
   readonly credentials: Credentials;
 }
 
 /** Consumes an error response. Returns an ImageFailure, or another error if a retry may succeed. */
-export async function refusalOf(response: IncomingMessage, whom: Acquaintance, limits: RequestLimits): Promise<Error> {
+export async function registryErrorOf(response: IncomingMessage, identity: RegistryIdentity, limits: RequestLimits): Promise<Error> {
   const { statusCode: status = 0 } = response;
   const said = await readReason(response, limits);
-  const { credentials, name } = whom;
+  const { credentials, name } = identity;
   if (status === 404) return new ImageFailure(`has a part that is not there (404) in ${name}`);
   if (isRetryable(response)) return new RetryableStatus(`it answered ${status}${said}`, response);
   if (status !== 401 && status !== 403) return new ImageFailure(`cannot be had: ${name} answered ${status}${said}`);
   const reason = isUsable(credentials) ? said : ': it is private, or does not exist';
-  return new ImageFailure(`refused by ${name} (${status})${reason}`, adviseOn(whom));
+  return new ImageFailure(`refused by ${name} (${status})${reason}`, credentialsAdvice(identity));
 }
 
 /** Returns advice for an authentication failure. */
-export function adviseOn({ credentials, name }: Acquaintance): string {
+export function credentialsAdvice({ credentials, name }: RegistryIdentity): string {
   if (credentials.helperError !== undefined) return `fix the credential helper for ${name}: ${credentials.helperError}`;
   if (isUsable(credentials)) return `check the credentials for ${name}, and what they allow`;
   const { keeper } = credentials;

@@ -2,8 +2,8 @@
 import type { IncomingMessage } from 'node:http';
 import { Authorizer } from './authorizer.js';
 import type { Credentials } from './docker-config.js';
-import { isLoopback, nameOf, type RegistryPlace } from './places.js';
-import { refusalOf } from './refusal.js';
+import { isLoopback, nameOf, type RegistryEndpoint } from './places.js';
+import { registryErrorOf } from './refusal.js';
 import {
   CertificateFailure,
   discard,
@@ -25,18 +25,18 @@ type Headers = Readonly<Record<string, string>>;
 
 interface RegistryClientOptions {
   readonly certsDir: string | undefined;
-  credentialsFor(endpoint: RegistryPlace): Credentials | undefined;
+  credentialsFor(endpoint: RegistryEndpoint): Credentials | undefined;
 }
 
 export class RegistryClient {
   readonly #transport: RegistryTransport;
   /** By origin and repository. */
   readonly #authorizers = new Map<string, Authorizer>();
-  #endpoint: RegistryPlace;
+  #endpoint: RegistryEndpoint;
   #hasResponded = false;
 
   constructor(
-    endpoint: RegistryPlace,
+    endpoint: RegistryEndpoint,
     private readonly options: RegistryClientOptions,
   ) {
     this.#endpoint = endpoint;
@@ -85,7 +85,7 @@ export class RegistryClient {
       const response = await followRedirects(url, send, limits);
       status = response.statusCode ?? 0;
       if (statuses.includes(status)) return response;
-      throw await refusalOf(response, this.#authorizerFor(url), limits);
+      throw await registryErrorOf(response, this.#authorizerFor(url), limits);
     } catch (error) {
       // A TLS server responds to plain HTTP with 400 or by closing the connection.
       const mayRequireTls = isFirst && (status === 400 || errorCodeOf(error) === 'ECONNRESET');

@@ -1,6 +1,6 @@
 /** Gets a bearer token, by the GET request of Docker's token protocol or by an OAuth2 grant. A server may support only one of them. */
 import type { IncomingMessage } from 'node:http';
-import { reasonOf } from '../../reason-of.js';
+import { describeSystemError } from '../../reason-of.js';
 import { ImageFailure } from '../image-source.js';
 import { type Credentials, parseStringFields, splitBasic } from './docker-config.js';
 import { isRetryable, RetryableStatus } from './refusal.js';
@@ -47,7 +47,7 @@ export async function requestToken(request: TokenRequest): Promise<TokenResponse
     return second.token === undefined ? first : second;
   } catch (error) {
     if (error instanceof ImageFailure) throw error;
-    throw new Error(`${request.realm.host}, which gives its tokens: ${reasonOf(error)}`, { cause: error });
+    throw new Error(`${request.realm.host}, which gives its tokens: ${describeSystemError(error)}`, { cause: error });
   }
 }
 

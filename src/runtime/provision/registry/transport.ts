@@ -1,12 +1,12 @@
 /** HTTP requests to a registry and to the servers that it refers to. Every wait for a response or for its next bytes has a timeout. */
 import type { IncomingMessage } from 'node:http';
 import { formatSpan } from '../../../base/text/format.js';
-import { timerDelay } from '../../../base/timer-delay.js';
-import { dialUrl, KeptConnections, type UrlTls } from '../../../net/dial.js';
+import { clampTimerDelay } from '../../../base/timer-delay.js';
+import { dialUrl, UrlConnectionPools, type UrlTls } from '../../../net/dial.js';
 import { findProxy } from '../../../net/proxy.js';
 import type { Bytes } from '../../archive/byte-reader.js';
-import { unpacked } from '../../archive/packing.js';
-import { reasonOf } from '../../reason-of.js';
+import { decompress } from '../../archive/packing.js';
+import { describeSystemError } from '../../reason-of.js';
 import { ImageFailure } from '../image-source.js';
 import { readRegistryTls } from './certs-directory.js';
 
@@ -29,7 +29,7 @@ const MAX_REDIRECTS = 10;
 
 export class RegistryTransport {
   /** Not shared between registries, because a connection was verified with the CAs of one of them. */
-  readonly #connections = new KeptConnections();
+  readonly #connections = new UrlConnectionPools();
   readonly #tlsByHost = new Map<string, UrlTls>();
 
   constructor(
@@ -91,7 +91,7 @@ export class CertificateFailure extends ImageFailure {}
 function sendRequest(
   url: URL,
   { form, headers }: RegistryRequest,
-  connection: { readonly kept: KeptConnections; readonly tls: UrlTls | undefined },
+  connection: { readonly kept: UrlConnectionPools; readonly tls: UrlTls | undefined },
   limits: RequestLimits,
 ): Promise<IncomingMessage> {
   const proxy = findProxy(url, process.env);
@@ -109,15 +109,15 @@ function sendRequest(
       { ...connection, headers: sent, maxHeaderSize: MAX_HEADER_BYTES, method, signal: limits.signal },
       proxy,
     );
-    const silence = watchSilence(request, limits);
+    const idleTimer = startIdleTimer(request, limits);
     request.once('response', (response) => {
-      clearTimeout(silence);
+      clearTimeout(idleTimer);
       resolve(response);
     });
     request.on('error', (error) => {
-      clearTimeout(silence);
+      clearTimeout(idleTimer);
       const by = proxy === undefined ? '' : ` (by the proxy ${proxy.host}:${proxy.port})`;
-      reject(refusedTls(error, url) ?? new Error(`${reasonOf(error)}${by}`, { cause: error }));
+      reject(refusedTls(error, url) ?? new Error(`${describeSystemError(error)}${by}`, { cause: error }));
     });
     request.end(form?.toString());
   });
@@ -148,14 +148,14 @@ function refusedTls(error: NodeJS.ErrnoException, { host }: URL): ImageFailure |
 }
 
 export async function* bytesOf(response: IncomingMessage, limits: RequestLimits): AsyncGenerator<Buffer> {
-  const silence = watchSilence(response, limits);
+  const idleTimer = startIdleTimer(response, limits);
   try {
     for await (const chunk of response as AsyncIterable<Buffer>) {
       yield chunk;
-      silence.refresh();
+      idleTimer.refresh();
     }
   } finally {
-    clearTimeout(silence);
+    clearTimeout(idleTimer);
     response.destroy();
   }
 }
@@ -163,16 +163,16 @@ export async function* bytesOf(response: IncomingMessage, limits: RequestLimits)
 /** The body without its Content-Encoding. Some proxies compress it although the request asks for `identity`. */
 export function decodedBytesOf(response: IncomingMessage, limits: RequestLimits): Bytes {
   const encoding = response.headers['content-encoding']?.toLowerCase();
-  return unpacked(bytesOf(response, limits), encoding === 'gzip' || encoding === 'zstd' ? encoding : undefined);
+  return decompress(bytesOf(response, limits), encoding === 'gzip' || encoding === 'zstd' ? encoding : undefined);
 }
 
-/** Throws ImageFailure if there is more than `most` bytes. */
-export async function readWhole(response: IncomingMessage, most: number, limits: RequestLimits): Promise<Buffer> {
+/** Throws ImageFailure if there is more than `maxBytes` bytes. */
+export async function readWhole(response: IncomingMessage, maxBytes: number, limits: RequestLimits): Promise<Buffer> {
   const chunks: Buffer[] = [];
   let size = 0;
   for await (const chunk of decodedBytesOf(response, limits)) {
     size += chunk.length;
-    if (size > most) throw new ImageFailure(`cannot be had: the registry says more than ${most} bytes of it`);
+    if (size > maxBytes) throw new ImageFailure(`cannot be had: the registry says more than ${maxBytes} bytes of it`);
     chunks.push(chunk);
   }
   return Buffer.concat(chunks);
@@ -183,8 +183,8 @@ export async function discard(response: IncomingMessage, limits: RequestLimits):
   await readWhole(response, MAX_DISCARDED_BYTES, limits).catch(() => undefined);
 }
 
-function watchSilence(stream: { destroy(error: Error): unknown }, { stallTimeoutMs }: RequestLimits): NodeJS.Timeout {
+function startIdleTimer(stream: { destroy(error: Error): unknown }, { stallTimeoutMs }: RequestLimits): NodeJS.Timeout {
   const timeout = () =>
     Object.assign(new Error(`nothing came for ${formatSpan(stallTimeoutMs)}`), { code: 'ETIMEDOUT' });
-  return setTimeout(() => stream.destroy(timeout()), timerDelay(stallTimeoutMs));
+  return setTimeout(() => stream.destroy(timeout()), clampTimerDelay(stallTimeoutMs));
 }

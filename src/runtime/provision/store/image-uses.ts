@@ -11,12 +11,12 @@ import { ImageFailure } from '../image-source.js';
 import type { ImageRuntime, ProvidedImage } from '../images.js';
 import type { PulledImage } from '../pull-messages.js';
 import { runCopyProcess } from '../pull-process.js';
-import { type PlacedDirectory, treeOf } from './layer-facts.js';
+import { type InitialDirectory, treeOf } from './layer-facts.js';
 import { canOverlay } from './overlay-trial.js';
-import { isOwnName, type Trash } from './trash.js';
+import { isStoreEntryName, type Trash } from './trash.js';
 
 /** Maximum number of layers that the supervisor can mount (supervisor/root.c). */
-const MOST_LAYERS = 200;
+const MAX_OVERLAY_LAYERS = 200;
 const COPY = 'root';
 
 export interface ImageUse {
@@ -52,12 +52,12 @@ export class ImageUses {
 
   /** Loads the persisted uses and releases those whose container is not in `containerIds`. */
   async recover(containerIds: ReadonlySet<string>): Promise<void> {
-    const recorded = (await readdir(this.dirs.usesDir)).map((file) => file.replace(/\.json$/, '')).filter(isOwnName);
+    const recorded = (await readdir(this.dirs.usesDir)).map((file) => file.replace(/\.json$/, '')).filter(isStoreEntryName);
     for (const useId of recorded) {
       const use = await this.#read(useId);
       if (use !== undefined && containerIds.has(use.volumeOf ?? useId)) this.#keep(useId, use);
     }
-    const known = [...recorded, ...(await readdir(this.dirs.changesDir)).filter(isOwnName)];
+    const known = [...recorded, ...(await readdir(this.dirs.changesDir)).filter(isStoreEntryName)];
     await Promise.all(known.filter((id) => !this.#uses.has(id)).map((id) => this.discard(id)));
   }
 
@@ -80,7 +80,7 @@ export class ImageUses {
     const isVolume = this.#uses.get(containerId)?.volumeOf !== undefined;
     const isTooMuch = isVolume
       ? !canMountAsVolume(this.#rootOf(containerId, image.layers))
-      : image.layers.length > MOST_LAYERS;
+      : image.layers.length > MAX_OVERLAY_LAYERS;
     const isCopy = isTooMuch || !(await this.#canOverlay());
     if (isCopy && image.layers.some((diffId) => diffId.startsWith('/')))
       throw new ImageFailure('can be used only where the file system of the agent can be a layer of an overlay');
@@ -161,7 +161,7 @@ export class ImageUses {
 }
 
 /** Creates directories in the upper layer. Owners are set only if the agent is root. */
-async function makeDirectories(upper: string, directories: readonly PlacedDirectory[]): Promise<void> {
+async function makeDirectories(upper: string, directories: readonly InitialDirectory[]): Promise<void> {
   for (const { gid, mode, path, uid } of directories) {
     const place = bytesOfPath(`${upper}/${path}`);
     await mkdir(place);

@@ -22,12 +22,12 @@ export interface Ownership {
 }
 
 /** A directory that is created in a container's root before it starts. */
-export interface PlacedDirectory extends Ownership {
+export interface InitialDirectory extends Ownership {
   readonly path: string;
 }
 
 /** The metadata of an unpacked layer. Paths and values may be arbitrary bytes (raw-name.ts). */
-export interface LayerFacts {
+export interface LayerMetadata {
   /** Total size of the layer's files. */
   readonly bytes: number;
   /** Directories that have content but no archive entry of their own. '' is the root. */
@@ -47,17 +47,17 @@ export function treeOf(layersDir: string, diffId: string): string {
   return join(layerDir(layersDir, diffId), 'tree');
 }
 
-export function readLayerFacts(layersDir: string, diffId: string): LayerFacts {
-  return JSON.parse(readFileSync(join(layerDir(layersDir, diffId), 'facts.json'), 'utf8')) as LayerFacts;
+export function readLayerMetadata(layersDir: string, diffId: string): LayerMetadata {
+  return JSON.parse(readFileSync(join(layerDir(layersDir, diffId), 'facts.json'), 'utf8')) as LayerMetadata;
 }
 
-/** Returns `LayerFacts.opaque` for the layer whose files are in `tree`. */
+/** Returns `LayerMetadata.opaque` for the layer whose files are in `tree`. */
 export async function readOpaqueDirectories(tree: string): Promise<readonly string[]> {
   const path = join(tree, '../facts.json');
   if ((await stat(path)).size > MAX_BYTES_IN_AGENT) throw new Error('a layer has too much metadata');
-  return (JSON.parse(await readFile(path, 'utf8')) as LayerFacts).opaque;
+  return (JSON.parse(await readFile(path, 'utf8')) as LayerMetadata).opaque;
 }
 
-export function writeLayerFacts(directory: string, facts: LayerFacts): void {
+export function writeLayerMetadata(directory: string, facts: LayerMetadata): void {
   writeFileSync(join(directory, 'facts.json'), JSON.stringify(facts));
 }

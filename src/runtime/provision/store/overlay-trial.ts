@@ -13,18 +13,18 @@ const TIMEOUT_MS = 10_000;
  */
 export async function canOverlay(directory: string): Promise<boolean> {
   // The name is that of a writable layer, so recovery deletes it after a crash.
-  const trial = join(directory, randomUUID());
+  const probeDir = join(directory, randomUUID());
   try {
-    await mkdir(trial);
-    for (const name of ['lower', 'upper', 'work', 'merged']) await mkdir(join(trial, name));
+    await mkdir(probeDir);
+    for (const name of ['lower', 'upper', 'work', 'merged']) await mkdir(join(probeDir, name));
     const isRoot = process.getuid?.() === 0;
     const namespaces = ['--mount', '--propagation', 'private', ...(isRoot ? [] : ['--user', '--map-root-user'])];
-    const words = [...namespaces, 'sh', '-c', SCRIPT, 'sh', trial, isRoot ? '' : ',userxattr'];
+    const words = [...namespaces, 'sh', '-c', SCRIPT, 'sh', probeDir, isRoot ? '' : ',userxattr'];
     const { exitStatus } = await runCommand('unshare', words, { timeoutMs: TIMEOUT_MS });
     return exitStatus === 0;
   } catch {
     return true;
   } finally {
-    await rm(trial, { recursive: true, force: true });
+    await rm(probeDir, { recursive: true, force: true });
   }
 }

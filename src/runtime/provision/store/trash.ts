@@ -7,15 +7,15 @@ import { existsSync, mkdirSync, renameSync } from 'node:fs';
 import { mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from '../../../base/system/logger.js';
-import { lastWordsOf, startProcess } from '../../process/start-process.js';
+import { captureStderrTail, startProcess } from '../../process/start-process.js';
 
 /** Whether a name is a UUID and was therefore created by the store. Other files may belong to the operator. */
-export function isOwnName(name: string): boolean {
+export function isStoreEntryName(name: string): boolean {
   return /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.test(name);
 }
 
-const AT_ONCE = 500;
-const MAX_COMPLAINT_CHARS = 300;
+const BATCH_SIZE = 500;
+const MAX_STDERR_CHARS = 300;
 /** Without root, read-only directories must be made writable before they can be emptied. */
 const SCRIPT = '[ "$(id -u)" = 0 ] || chmod -R u+rwX -- "$@"; exec rm -rf -- "$@"';
 
@@ -59,9 +59,9 @@ export class Trash {
   async #deleteAll(): Promise<void> {
     try {
       for (let left = await this.#list(); left.length > 0; ) {
-        await this.#delete(left.slice(0, AT_ONCE));
+        await this.#delete(left.slice(0, BATCH_SIZE));
         const still = await this.#list();
-        if (left.slice(0, AT_ONCE).every((path) => still.includes(path))) return;
+        if (left.slice(0, BATCH_SIZE).every((path) => still.includes(path))) return;
         left = still;
       }
     } catch (error) {
@@ -70,7 +70,7 @@ export class Trash {
   }
 
   async #list(): Promise<readonly string[]> {
-    return (await readdir(this.directory)).filter(isOwnName).map((name) => join(this.directory, name));
+    return (await readdir(this.directory)).filter(isStoreEntryName).map((name) => join(this.directory, name));
   }
 
   #delete(paths: readonly string[]): Promise<void> {
@@ -79,7 +79,7 @@ export class Trash {
       stdio: ['ignore', 'ignore', 'pipe'],
       environment,
     });
-    const complaint = lastWordsOf(child, MAX_COMPLAINT_CHARS);
+    const complaint = captureStderrTail(child, MAX_STDERR_CHARS);
     return new Promise((resolve, reject) => {
       child.once('error', reject);
       child.once('close', (status) => {

@@ -2,33 +2,33 @@
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { formatSpan } from '../../../base/text/format.js';
-import { dialPlace, requestOver } from '../../../net/dial.js';
-import { describePlace, type Place } from '../../../net/place.js';
-import { reasonOf } from '../../reason-of.js';
+import { dialEndpoint, requestOver } from '../../../net/dial.js';
+import { formatSocketEndpoint, type SocketEndpoint } from '../../../net/place.js';
+import { describeSystemError } from '../../reason-of.js';
 import { DriverFailure } from './driver-failure.js';
 
 const MEDIA_TYPE = 'application/vnd.docker.plugins.v1.2+json';
 const MAX_ANSWER_BYTES = 1 << 20;
 /** Maximum length of a driver's error message, in characters. */
-const MAX_WORDS = 1000;
+const MAX_MESSAGE_CHARS = 1000;
 
-export type Answer = Readonly<Record<string, unknown>>;
+export type DriverResponse = Readonly<Record<string, unknown>>;
 
 /** Throws DriverFailure, also for what the driver itself calls an error. */
-export async function callDriver(place: Place, call: string, question: object, deadlineMs: number): Promise<Answer> {
-  const socket = dialPlace(place);
+export async function callDriver(endpoint: SocketEndpoint, call: string, payload: object, deadlineMs: number): Promise<DriverResponse> {
+  const socket = dialEndpoint(endpoint);
   let isReached = false;
   socket.once('connect', () => {
     isReached = true;
   });
   const signal = AbortSignal.timeout(deadlineMs);
   try {
-    const response = await send(socket, call, JSON.stringify(question), signal);
+    const response = await send(socket, call, JSON.stringify(payload), signal);
     return readAnswer(call, response.statusCode ?? 0, await readWhole(response));
   } catch (error) {
     if (error instanceof DriverFailure) throw error;
-    const why = signal.aborted ? `it did not answer ${call} within ${formatSpan(deadlineMs)}` : reasonOf(error);
-    throw new DriverFailure(isReached ? why : `it cannot be reached at ${describePlace(place)}: ${why}`, {
+    const why = signal.aborted ? `it did not answer ${call} within ${formatSpan(deadlineMs)}` : describeSystemError(error);
+    throw new DriverFailure(isReached ? why : `it cannot be reached at ${formatSocketEndpoint(endpoint)}: ${why}`, {
       cause: error,
       isInDoubt: isReached,
       isUnreached: !isReached,
@@ -63,27 +63,27 @@ async function readWhole(response: IncomingMessage): Promise<string> {
   return Buffer.concat(chunks).toString();
 }
 
-function readAnswer(call: string, status: number, text: string): Answer {
+function readAnswer(call: string, status: number, text: string): DriverResponse {
   const answer = parseObject(text);
-  const complaint = answer?.Err;
-  if (typeof complaint === 'string' && complaint !== '') throw new DriverFailure(wordsOf(complaint));
-  if (status !== 200) throw new DriverFailure(`it answers ${call} with ${status}: ${wordsOf(text)}`);
+  const driverError = answer?.Err;
+  if (typeof driverError === 'string' && driverError !== '') throw new DriverFailure(shortenMessage(driverError));
+  if (status !== 200) throw new DriverFailure(`it answers ${call} with ${status}: ${shortenMessage(text)}`);
   // Some drivers send an empty body on success.
   if (answer === undefined && text.trim() !== '')
-    throw new DriverFailure(`its answer to ${call} is no JSON object: ${wordsOf(text)}`, { isInDoubt: true });
+    throw new DriverFailure(`its answer to ${call} is no JSON object: ${shortenMessage(text)}`, { isInDoubt: true });
   return answer ?? {};
 }
 
-function parseObject(text: string): Answer | undefined {
+function parseObject(text: string): DriverResponse | undefined {
   try {
     const parsed: unknown = JSON.parse(text);
-    return typeof parsed === 'object' && parsed !== null ? (parsed as Answer) : undefined;
+    return typeof parsed === 'object' && parsed !== null ? (parsed as DriverResponse) : undefined;
   } catch {
     return undefined;
   }
 }
 
-function wordsOf(text: string): string {
+function shortenMessage(text: string): string {
   const words = text.replaceAll(/\s+/g, ' ').trim();
-  return words.length > MAX_WORDS ? `${words.slice(0, MAX_WORDS)}...` : words;
+  return words.length > MAX_MESSAGE_CHARS ? `${words.slice(0, MAX_MESSAGE_CHARS)}...` : words;
 }

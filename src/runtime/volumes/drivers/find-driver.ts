@@ -4,7 +4,7 @@
  */
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type Place, parsePlace } from '../../../net/place.js';
+import { type SocketEndpoint, parseSocketEndpoint } from '../../../net/place.js';
 import { isPathComponent } from '../../sandbox/paths.js';
 import { DriverFailure } from './driver-failure.js';
 
@@ -12,7 +12,7 @@ const FILE_PATTERN = /^(.+)\.(sock|spec|json)$/;
 const MAX_SPEC_BYTES = 64 << 10;
 
 /** Throws DriverFailure. */
-export async function findDriver(name: string, directories: readonly string[]): Promise<Place> {
+export async function findDriver(name: string, directories: readonly string[]): Promise<SocketEndpoint> {
   // The name comes from a task and must not resolve to any other socket on the host.
   if (!isPathComponent(name))
     throw new DriverFailure(
@@ -54,11 +54,11 @@ async function kindOf(path: string): Promise<'file' | 'socket' | undefined> {
   return found?.isFile() === true && found.size <= MAX_SPEC_BYTES ? 'file' : undefined;
 }
 
-async function readPlace(file: string): Promise<Place> {
+async function readPlace(file: string): Promise<SocketEndpoint> {
   const text = await readFile(file, 'utf8').catch((error: unknown) => {
     throw new DriverFailure(`${file} cannot be read`, { cause: error });
   });
-  const place = parsePlace(file.endsWith('.json') ? addressIn(text, file) : text.trim());
+  const place = parseSocketEndpoint(file.endsWith('.json') ? addressIn(text, file) : text.trim());
   if (place === undefined)
     throw new DriverFailure(`${file} has no address that can be used: write unix:///PATH or tcp://HOST:PORT`);
   return place;

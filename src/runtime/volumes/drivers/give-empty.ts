@@ -14,7 +14,7 @@ const LOST_AND_FOUND = 'lost+found';
  * Changes the owner of the top directory only. Errors are ignored, because network shares may forbid it and manage
  * access themselves.
  */
-export async function giveEmpty(directory: string, { gid, uid }: Owner, addedMode = 0): Promise<void> {
+export async function chownIfEmpty(directory: string, { gid, uid }: Owner, addedMode = 0): Promise<void> {
   const top = await open(directory, constants.O_RDONLY | constants.O_DIRECTORY).catch(() => undefined);
   if (top === undefined) return;
   try {

@@ -1,5 +1,5 @@
 /** The agent's state for one driver volume, which is mounted once for all its containers. */
-import { InTurn } from '../../in-turn.js';
+import { SerialQueue } from '../../in-turn.js';
 
 export class MountedVolume {
   /** Running or launching containers that use the volume. */
@@ -12,7 +12,7 @@ export class MountedVolume {
   isOwed = false;
   /** Whether a Mount call went unanswered and may still be in progress. */
   isInDoubt = false;
-  readonly #calls = new InTurn();
+  readonly #calls = new SerialQueue();
 
   constructor(
     readonly driver: string,
@@ -22,7 +22,7 @@ export class MountedVolume {
   ) {}
 
   /** Runs driver calls in FIFO order. Aborting `signal` stops the wait but not the call. */
-  inTurn<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+  enqueue<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     const result = this.#calls.run(work);
     if (signal === undefined) return result;
     const givenUp = new Promise<never>((_, reject) => {

@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Logger } from '../../../base/system/logger.js';
 
 /** A failed unmount. */
-export interface Refusal {
+export interface UnmountFailure {
   readonly reason: string;
   /** Whether the driver responded and nothing is mounted. After a reboot, the driver may not know the mount. */
   readonly isNothingThere: boolean;
@@ -19,13 +19,13 @@ const MAX_PAUSE_MS = 300_000;
 const MAX_TRIES = 20;
 const MAX_TRIES_FOR_NOTHING = 3;
 
-export class Returns {
+export class UnmountRetries {
   readonly #pauses = new Map<string, NodeJS.Timeout>();
   #isClosed = false;
 
   constructor(
     /** Unmounts a container's remaining volumes and returns the failures. Never rejects. */
-    private readonly release: (containerId: string) => Promise<readonly Refusal[]>,
+    private readonly release: (containerId: string) => Promise<readonly UnmountFailure[]>,
     /** Deletes the container's record after success or the last attempt. */
     private readonly forget: (containerId: string) => Promise<void>,
     private readonly logger: Logger,
@@ -45,16 +45,16 @@ export class Returns {
 
   async #try(containerId: string, tries: number): Promise<void> {
     this.#pauses.delete(containerId);
-    const refusals = await this.release(containerId);
-    const isForNothing = refusals.every(({ isNothingThere }) => isNothingThere);
-    const facts = { containerId, reason: refusals.map(({ reason }) => reason).join('; ') };
-    if (refusals.length === 0) return this.forget(containerId);
+    const failures = await this.release(containerId);
+    const isForNothing = failures.every(({ isNothingThere }) => isNothingThere);
+    const fields = { containerId, reason: failures.map(({ reason }) => reason).join('; ') };
+    if (failures.length === 0) return this.forget(containerId);
     if (tries < (isForNothing ? MAX_TRIES_FOR_NOTHING : MAX_TRIES)) {
-      this.logger.warn(facts, 'a volume is not taken back; its driver is asked again');
+      this.logger.warn(fields, 'a volume is not taken back; its driver is asked again');
       return this.#pause(containerId, tries);
     }
-    if (isForNothing) this.logger.info(facts, 'a volume counts as taken back: nothing is mounted there');
-    else this.logger.error(facts, 'a volume may stay mounted: its driver does not take it back');
+    if (isForNothing) this.logger.info(fields, 'a volume counts as taken back: nothing is mounted there');
+    else this.logger.error(fields, 'a volume may stay mounted: its driver does not take it back');
     return this.forget(containerId);
   }
 

@@ -3,13 +3,13 @@
  * data may be deleted.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Place } from '../../../net/place.js';
-import { type Answer, callDriver } from './call-driver.js';
+import type { SocketEndpoint } from '../../../net/place.js';
+import { type DriverResponse, callDriver } from './call-driver.js';
 import { DriverFailure } from './driver-failure.js';
 import { findDriver } from './find-driver.js';
 
 /** Timeouts of driver calls, following Docker's. */
-export interface Patience {
+export interface DriverTimeouts {
   /** Timeout for lookups and unmounts. */
   readonly shortMs: number;
   /** Timeout for calls that may attach a disk. */
@@ -18,29 +18,29 @@ export interface Patience {
   readonly absenceMs: number;
 }
 
-export const PATIENCE: Patience = { shortMs: 60_000, longMs: 120_000, absenceMs: 10_000 };
+export const DEFAULT_DRIVER_TIMEOUTS: DriverTimeouts = { shortMs: 60_000, longMs: 120_000, absenceMs: 10_000 };
 const ABSENCE_POLL_MS = 250;
 
 export class VolumeDriver {
-  readonly #place: Place;
-  readonly #patience: Patience;
+  readonly #endpoint: SocketEndpoint;
+  readonly #timeouts: DriverTimeouts;
 
-  private constructor(place: Place, patience: Patience) {
-    this.#place = place;
-    this.#patience = patience;
+  private constructor(endpoint: SocketEndpoint, timeouts: DriverTimeouts) {
+    this.#endpoint = endpoint;
+    this.#timeouts = timeouts;
   }
 
   /** Locates a driver without contacting it. Like all methods of this class, it throws DriverFailure. */
-  static async find(name: string, directories: readonly string[], patience = PATIENCE): Promise<VolumeDriver> {
-    return new VolumeDriver(await findDriver(name, directories), patience);
+  static async find(name: string, directories: readonly string[], timeouts = DEFAULT_DRIVER_TIMEOUTS): Promise<VolumeDriver> {
+    return new VolumeDriver(await findDriver(name, directories), timeouts);
   }
 
   /** Locates and activates a driver, retrying while it is unreachable. */
-  static async meet(name: string, directories: readonly string[], patience = PATIENCE): Promise<VolumeDriver> {
-    for (let left = patience.absenceMs; ; left -= ABSENCE_POLL_MS) {
+  static async activate(name: string, directories: readonly string[], timeouts = DEFAULT_DRIVER_TIMEOUTS): Promise<VolumeDriver> {
+    for (let left = timeouts.absenceMs; ; left -= ABSENCE_POLL_MS) {
       try {
-        const driver = await VolumeDriver.find(name, directories, patience);
-        await driver.#greet();
+        const driver = await VolumeDriver.find(name, directories, timeouts);
+        await driver.#handshake();
         return driver;
       } catch (error) {
         const isAway = error instanceof DriverFailure && error.isUnreached;
@@ -53,31 +53,31 @@ export class VolumeDriver {
   /** Creates the volume unless it exists. `options` apply only to a new volume. */
   async create(name: string, options: Readonly<Record<string, string>>): Promise<void> {
     if (!(await this.#knows(name)))
-      await this.#call('VolumeDriver.Create', { Name: name, Opts: options }, this.#patience.longMs);
+      await this.#call('VolumeDriver.Create', { Name: name, Opts: options }, this.#timeouts.longMs);
   }
 
   /**
    * Mounts a volume and returns the mount point, if the response has one. Repeating an `id` refers to the same mount.
    */
   async mount(name: string, id: string): Promise<string | undefined> {
-    const { Mountpoint: told } = await this.#call('VolumeDriver.Mount', { Name: name, ID: id }, this.#patience.longMs);
-    return isDirectoryName(told) ? told : undefined;
+    const { Mountpoint: mountPoint } = await this.#call('VolumeDriver.Mount', { Name: name, ID: id }, this.#timeouts.longMs);
+    return isDirectoryName(mountPoint) ? mountPoint : undefined;
   }
 
   /** Returns the mount point of a mounted volume. */
   async path(name: string): Promise<string> {
-    const { Mountpoint: told } = await this.#call('VolumeDriver.Path', { Name: name }, this.#patience.shortMs);
-    if (isDirectoryName(told)) return told;
-    throw new DriverFailure(`it does not say where the volume is, but ${JSON.stringify(told) ?? 'nothing'}`);
+    const { Mountpoint: mountPoint } = await this.#call('VolumeDriver.Path', { Name: name }, this.#timeouts.shortMs);
+    if (isDirectoryName(mountPoint)) return mountPoint;
+    throw new DriverFailure(`it does not say where the volume is, but ${JSON.stringify(mountPoint) ?? 'nothing'}`);
   }
 
   async unmount(name: string, id: string): Promise<void> {
-    await this.#call('VolumeDriver.Unmount', { Name: name, ID: id }, this.#patience.shortMs);
+    await this.#call('VolumeDriver.Unmount', { Name: name, ID: id }, this.#timeouts.shortMs);
   }
 
   /** Activates the plugin and verifies that it is a volume driver. */
-  async #greet(): Promise<void> {
-    const { Implements: kinds } = await this.#call('Plugin.Activate', {}, this.#patience.shortMs);
+  async #handshake(): Promise<void> {
+    const { Implements: kinds } = await this.#call('Plugin.Activate', {}, this.#timeouts.shortMs);
     if (!Array.isArray(kinds) || !kinds.includes('VolumeDriver'))
       throw new DriverFailure(`it is no driver of volumes, but of ${JSON.stringify(kinds ?? [])}`);
   }
@@ -85,7 +85,7 @@ export class VolumeDriver {
   /** Whether the volume exists. Old drivers lack Get, but their Create is idempotent. */
   async #knows(name: string): Promise<boolean> {
     try {
-      const { Volume: volume } = await this.#call('VolumeDriver.Get', { Name: name }, this.#patience.shortMs);
+      const { Volume: volume } = await this.#call('VolumeDriver.Get', { Name: name }, this.#timeouts.shortMs);
       return typeof volume === 'object' && volume !== null;
     } catch (error) {
       if (error instanceof DriverFailure && !error.isInDoubt && !error.isUnreached) return false;
@@ -93,11 +93,11 @@ export class VolumeDriver {
     }
   }
 
-  #call(call: string, question: object, deadlineMs: number): Promise<Answer> {
-    return callDriver(this.#place, call, question, deadlineMs);
+  #call(call: string, payload: object, deadlineMs: number): Promise<DriverResponse> {
+    return callDriver(this.#endpoint, call, payload, deadlineMs);
   }
 }
 
-function isDirectoryName(told: unknown): told is string {
-  return typeof told === 'string' && told.startsWith('/') && !told.includes('\0');
+function isDirectoryName(mountPoint: unknown): mountPoint is string {
+  return typeof mountPoint === 'string' && mountPoint.startsWith('/') && !mountPoint.includes('\0');
 }

@@ -7,15 +7,15 @@ import { randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { MesoError, messageOf } from '../../../base/error.js';
 import type { Logger } from '../../../base/system/logger.js';
-import type { ContainerMemory, MemoryPart } from '../../container-memory.js';
+import type { ContainerStateStore, ContainerStateSection } from '../../container-memory.js';
 import { mountPointsBelow } from '../../sandbox/mount-points.js';
 import { DriverFailure } from './driver-failure.js';
 import { MountedVolume } from './mounted-volume.js';
-import { type Refusal, Returns } from './returns.js';
-import { type Patience, VolumeDriver } from './volume-driver.js';
-import { describeWanted, refuseTwice, type WantedVolume } from './wanted-volumes.js';
+import { type UnmountFailure, UnmountRetries } from './returns.js';
+import { type DriverTimeouts, VolumeDriver } from './volume-driver.js';
+import { describeDriverVolume, rejectDuplicateVolumes, type DriverVolumeRequest } from './wanted-volumes.js';
 
-export interface KeptVolume {
+export interface StoredDriverVolume {
   readonly driver: string;
   readonly name: string;
   readonly id: string;
@@ -25,26 +25,26 @@ export interface KeptVolume {
 export interface VolumeDriversOptions {
   /** Where drivers are looked for, in this order. */
   readonly directories: readonly string[];
-  readonly memory: MemoryPart<readonly KeptVolume[]>;
+  readonly memory: ContainerStateSection<readonly StoredDriverVolume[]>;
   readonly logger: Logger;
-  readonly patience?: Patience | undefined;
+  readonly patience?: DriverTimeouts | undefined;
 }
 
 export class VolumeDrivers {
   readonly #options: VolumeDriversOptions;
   readonly #volumes = new Map<string, MountedVolume>();
-  readonly #beingKept = new Set<Promise<void>>();
-  readonly #returns: Returns;
+  readonly #pendingWrites = new Set<Promise<void>>();
+  readonly #retries: UnmountRetries;
 
   constructor(options: VolumeDriversOptions) {
     this.#options = options;
-    this.#returns = new Returns(
+    this.#retries = new UnmountRetries(
       (containerId) => this.#release(containerId),
       (containerId) => this.#forget(containerId),
       options.logger,
     );
-    for (const [containerId, kept] of options.memory.all())
-      for (const { directory, driver, id, name } of kept) {
+    for (const [containerId, stored] of options.memory.all())
+      for (const { directory, driver, id, name } of stored) {
         const volume = this.#enter(containerId, { driver, name }, id);
         volume.directory ??= directory;
         volume.isMounted = volume.directory !== undefined;
@@ -59,40 +59,40 @@ export class VolumeDrivers {
    */
   async provide(
     containerId: string,
-    wanted: readonly WantedVolume[],
+    wanted: readonly DriverVolumeRequest[],
     signal?: AbortSignal,
   ): Promise<readonly string[]> {
     if (wanted.length === 0) return [];
-    refuseTwice(wanted);
+    rejectDuplicateVolumes(wanted);
     const volumes = wanted.map((one) => this.#enter(containerId, one));
     const isNew = volumes.some(({ isMounted }) => !isMounted);
-    await this.#keep(containerId, volumes);
+    await this.#persist(containerId, volumes);
     // Wait for every mount, so that cleanup knows what to undo.
     const outcomes = await Promise.allSettled(
-      volumes.map((volume, at) => volume.inTurn(() => this.#mount(volume, wanted[at]?.options ?? {}, signal), signal)),
+      volumes.map((volume, at) => volume.enqueue(() => this.#mount(volume, wanted[at]?.options ?? {}, signal), signal)),
     );
     const directories = outcomes.map((outcome) => {
       if (outcome.status === 'rejected') throw outcome.reason;
       return outcome.value;
     });
-    if (isNew) await this.#keep(containerId, volumes);
+    if (isNew) await this.#persist(containerId, volumes);
     return directories;
   }
 
   /** Releases a container's volumes, if it has any. Failed unmounts are retried in the background. */
   async giveBack(containerId: string): Promise<void> {
     const { memory } = this.#options;
-    await (memory.find(containerId) === undefined ? memory.drop(containerId) : this.#returns.begin(containerId));
+    await (memory.find(containerId) === undefined ? memory.drop(containerId) : this.#retries.begin(containerId));
   }
 
   /** Stops retrying unmounts. They resume at the next agent start. */
   close(): void {
-    this.#returns.close();
+    this.#retries.close();
   }
 
   #enter(
     containerId: string,
-    { driver, name }: Pick<WantedVolume, 'driver' | 'name'>,
+    { driver, name }: Pick<DriverVolumeRequest, 'driver' | 'name'>,
     id = randomBytes(32).toString('hex'),
   ): MountedVolume {
     const key = keyOf({ driver, name });
@@ -102,51 +102,51 @@ export class VolumeDrivers {
     return volume;
   }
 
-  async #keep(containerId: string, volumes: readonly MountedVolume[]): Promise<void> {
-    const kept = volumes.map(({ directory, driver, id, isMounted, name }) => {
+  async #persist(containerId: string, volumes: readonly MountedVolume[]): Promise<void> {
+    const stored = volumes.map(({ directory, driver, id, isMounted, name }) => {
       return { driver, name, id, directory: isMounted ? directory : undefined };
     });
-    const work = this.#options.memory.keep(containerId, kept);
-    this.#beingKept.add(work);
+    const work = this.#options.memory.keep(containerId, stored);
+    this.#pendingWrites.add(work);
     try {
       await work;
     } finally {
-      this.#beingKept.delete(work);
+      this.#pendingWrites.delete(work);
     }
   }
 
   async #mount(
     volume: MountedVolume,
-    options: WantedVolume['options'],
+    options: DriverVolumeRequest['options'],
     signal: AbortSignal | undefined,
   ): Promise<string> {
     if (volume.isMounted && volume.directory !== undefined) return volume.directory;
     try {
       signal?.throwIfAborted();
       const { directories, patience } = this.#options;
-      const driver = await VolumeDriver.meet(volume.driver, directories, patience);
+      const driver = await VolumeDriver.activate(volume.driver, directories, patience);
       await driver.create(volume.name, options);
       const directory = (await takeMount(driver, volume)) ?? (await driver.path(volume.name));
       Object.assign(volume, { directory, isMounted: true, isInDoubt: false });
       return directory;
     } catch (error) {
-      throw new MesoError('LAUNCH_FAILED', `${describeWanted(volume)} cannot be had: ${messageOf(error)}`, {
+      throw new MesoError('LAUNCH_FAILED', `${describeDriverVolume(volume)} cannot be had: ${messageOf(error)}`, {
         cause: error,
       });
     }
   }
 
-  async #release(containerId: string): Promise<readonly Refusal[]> {
-    const kept = this.#options.memory.find(containerId) ?? [];
-    const volumes = kept.flatMap((one) => this.#volumes.get(keyOf(one)) ?? []);
+  async #release(containerId: string): Promise<readonly UnmountFailure[]> {
+    const stored = this.#options.memory.find(containerId) ?? [];
+    const volumes = stored.flatMap((one) => this.#volumes.get(keyOf(one)) ?? []);
     for (const { users } of volumes) users.delete(containerId);
-    const refusals = await Promise.all(volumes.map((volume) => volume.inTurn(() => this.#unmount(volume))));
+    const refusals = await Promise.all(volumes.map((volume) => volume.enqueue(() => this.#unmount(volume))));
     return refusals.filter((refusal) => refusal !== undefined);
   }
 
   async #forget(containerId: string): Promise<void> {
     // Wait until any new user of these volumes has persisted its own record.
-    await Promise.allSettled([...this.#beingKept]);
+    await Promise.allSettled([...this.#pendingWrites]);
     const { logger, memory } = this.#options;
     await memory.drop(containerId).catch((error: unknown) => {
       logger.warn({ containerId, reason: messageOf(error) }, 'a volume that is given back cannot be forgotten');
@@ -154,7 +154,7 @@ export class VolumeDrivers {
   }
 
   /** Unmounts a volume unless it still has users. Returns the failure, if any. */
-  async #unmount(volume: MountedVolume): Promise<Refusal | undefined> {
+  async #unmount(volume: MountedVolume): Promise<UnmountFailure | undefined> {
     if (volume.users.size > 0) return undefined;
     volume.isMounted = false;
     try {
@@ -166,7 +166,7 @@ export class VolumeDrivers {
     } catch (error) {
       const isAnswer = error instanceof DriverFailure && !error.isInDoubt && !error.isUnreached;
       const isNothingThere = isAnswer && !volume.isInDoubt && !(await isMountPoint(volume.directory));
-      return { reason: `${describeWanted(volume)}: ${messageOf(error)}`, isNothingThere };
+      return { reason: `${describeDriverVolume(volume)}: ${messageOf(error)}`, isNothingThere };
     }
     volume.isOwed = false;
     volume.isInDoubt = false;
@@ -176,11 +176,11 @@ export class VolumeDrivers {
 }
 
 export function openVolumeDrivers(
-  memory: ContainerMemory,
+  memory: ContainerStateStore,
   directories: readonly string[],
   logger: Logger,
 ): VolumeDrivers {
-  return new VolumeDrivers({ directories, memory: memory.part('docker-volume', parseKeptVolumes), logger });
+  return new VolumeDrivers({ directories, memory: memory.part('docker-volume', parseStoredVolumes), logger });
 }
 
 /** Mounts a volume. If the outcome is unknown, marks it as needing an unmount. */
@@ -202,17 +202,17 @@ async function isMountPoint(directory: string | undefined): Promise<boolean> {
   return mountPointsBelow(await readFile('/proc/self/mountinfo', 'utf8'), directory).includes(directory);
 }
 
-function keyOf({ driver, name }: Pick<WantedVolume, 'driver' | 'name'>): string {
+function keyOf({ driver, name }: Pick<DriverVolumeRequest, 'driver' | 'name'>): string {
   return JSON.stringify([driver, name]);
 }
 
 /** Parses a stored volume list. Returns undefined if it is invalid. */
-export function parseKeptVolumes(kept: unknown): readonly KeptVolume[] | undefined {
-  const isVolume = (one: unknown): one is KeptVolume =>
+export function parseStoredVolumes(stored: unknown): readonly StoredDriverVolume[] | undefined {
+  const isVolume = (one: unknown): one is StoredDriverVolume =>
     typeof one === 'object' &&
     one !== null &&
     [Reflect.get(one, 'driver'), Reflect.get(one, 'name'), Reflect.get(one, 'id')].every(
       (it) => typeof it === 'string',
     );
-  return Array.isArray(kept) && kept.every(isVolume) ? kept : undefined;
+  return Array.isArray(stored) && stored.every(isVolume) ? stored : undefined;
 }

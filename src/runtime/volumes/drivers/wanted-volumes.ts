@@ -2,7 +2,7 @@
 import { MesoError } from '../../../base/error.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 
-export interface WantedVolume {
+export interface DriverVolumeRequest {
   readonly driver: string;
   readonly name: string;
   /** Driver options for creating the volume. They may contain secrets. */
@@ -12,11 +12,11 @@ export interface WantedVolume {
 const FIELD = 'container.volumes.source.docker_volume';
 
 /** Throws LAUNCH_FAILED. */
-export function wantedVolume({
+export function parseDriverVolume({
   driver,
   driver_options: options,
   name,
-}: mesos.Volume_Source_DockerVolume): WantedVolume {
+}: mesos.Volume_Source_DockerVolume): DriverVolumeRequest {
   if (driver === undefined || driver === '') throw new MesoError('LAUNCH_FAILED', `${FIELD}.driver is missing`);
   if (name === '') throw new MesoError('LAUNCH_FAILED', `${FIELD}.name is empty`);
   return {
@@ -26,15 +26,15 @@ export function wantedVolume({
   };
 }
 
-export function describeWanted({ driver, name }: Pick<WantedVolume, 'driver' | 'name'>): string {
+export function describeDriverVolume({ driver, name }: Pick<DriverVolumeRequest, 'driver' | 'name'>): string {
   return `the volume '${name}' of the driver '${driver}'`;
 }
 
 /** Throws LAUNCH_FAILED if a volume is requested twice, as Mesos does. */
-export function refuseTwice(volumes: readonly WantedVolume[]): void {
+export function rejectDuplicateVolumes(volumes: readonly DriverVolumeRequest[]): void {
   const twice = volumes.find(
     ({ driver, name }, at) => volumes.findIndex((other) => other.driver === driver && other.name === name) < at,
   );
   if (twice !== undefined)
-    throw new MesoError('LAUNCH_FAILED', `${FIELD}: ${describeWanted(twice)} is asked for twice`);
+    throw new MesoError('LAUNCH_FAILED', `${FIELD}: ${describeDriverVolume(twice)} is asked for twice`);
 }

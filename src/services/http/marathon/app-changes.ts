@@ -5,7 +5,7 @@
 
 import { systemClock } from '../../../base/system/clock.js';
 import type { App } from '../../core/model.js';
-import type { AppChange, Change } from '../../core/protocol.js';
+import type { AppChange, ServicesChange } from '../../core/protocol.js';
 import { withInstances } from '../../core/releases.js';
 import type { ServicesView } from '../../core/view.js';
 import { absoluteId, segmentsOf } from '../../spec/app-id.js';
@@ -14,18 +14,18 @@ import { readApp } from '../../spec/read-app.js';
 import { readAppOrPod } from '../../spec/read-pod.js';
 import { isSpecErrors } from '../../spec/spec-errors.js';
 import { warningsAt } from '../../spec/warnings.js';
-import { type ApiRequest, type Fields, isFields } from '../api-request.js';
-import { belongsToOthers } from '../permissions.js';
-import { invalid, isRefusal, notAnObject, Refusal, type Reply, unknownApp } from '../reply.js';
-import { type AppTexts, writeVersion } from './app-texts.js';
+import { type ApiRequest, type JsonFields, isJsonFields } from '../api-request.js';
+import { hiddenIdMessage } from '../permissions.js';
+import { invalidFieldReply, isErrorReply, notAnObject, ErrorReply, type Reply, unknownApp } from '../reply.js';
+import { type AppJsonCache, writeAppVersion } from './app-texts.js';
 import { findApp } from './apps.js';
-import { change, deploymentHeader, replyTo } from './change.js';
-import { EVERYTHING_OF_ONE } from './embed.js';
+import { change, deploymentHeader, replyToChangeResult } from './change.js';
+import { SINGLE_APP_EMBED } from './embed.js';
 import { parseVersion } from './times.js';
 
-type AppsChange = Extract<Change, { readonly type: 'apps' }>;
+type AppsChange = Extract<ServicesChange, { readonly type: 'apps' }>;
 
-interface Wish {
+interface UpdateOptions {
   /** The position of the app in a request that is a list. */
   readonly index?: number | undefined;
   readonly id: string;
@@ -36,26 +36,26 @@ interface Wish {
   readonly earlier?: AppChange['spec'] | undefined;
 }
 
-export async function createApp(request: ApiRequest, texts: AppTexts): Promise<Reply> {
+export async function createApp(request: ApiRequest, texts: AppJsonCache): Promise<Reply> {
   const fields = await request.readFields();
-  if (isRefusal(fields)) return fields;
+  if (isErrorReply(fields)) return fields;
   // Ignore `version`, which is present if the client copied the definition from a response.
   const { version: _, ...body } = fields;
   let created = '';
   const plan = (view: ServicesView) => {
     const spec = specOf(request, view, body, { isPartial: false });
-    if (isRefusal(spec)) return spec;
+    if (isErrorReply(spec)) return spec;
     const before = view.apps.get(spec.id);
     if (before !== undefined && !before.isDeleting)
-      return new Refusal(409, `An app with id [${spec.id}] already exists.`);
+      return new ErrorReply(409, `An app with id [${spec.id}] already exists.`);
     created = spec.id;
     return appsChange(request, [{ id: spec.id, spec, basedOn: before?.version ?? null }]);
   };
   return change(request, plan, (answer) => {
     const app = request.services.view.apps.get(created);
-    if (answer.type !== 'deployed' || app === undefined) return replyTo(answer);
-    tellOfPost(request, app);
-    const embed = { ...EVERYTHING_OF_ONE, lastTaskFailure: false };
+    if (answer.type !== 'deployed' || app === undefined) return replyToChangeResult(answer);
+    publishApiPost(request, app);
+    const embed = { ...SINGLE_APP_EMBED, lastTaskFailure: false };
     // Clients expect the deployment here even if it has already finished, as it has for an app without instances.
     const text = texts.textOf(app, embed, [answer.deploymentId], systemClock.now().unixMs);
     return { status: 201, body: text, headers: { ...deploymentHeader(answer), Location: request.urlOf(created) } };
@@ -64,20 +64,20 @@ export async function createApp(request: ApiRequest, texts: AppTexts): Promise<R
 
 export async function updateApp(request: ApiRequest, id: string): Promise<Reply> {
   const fields = await request.readFields();
-  if (isRefusal(fields)) return fields;
+  if (isErrorReply(fields)) return fields;
   const isPatch = request.method === 'PATCH';
-  const wish = { id, isPartial: isPatch || request.flag('partialUpdate', true), mustExist: isPatch };
+  const options = { id, isPartial: isPatch || request.flag('partialUpdate', true), mustExist: isPatch };
   let isNew = false;
   const reply = await change(request, (view) => {
     const stale = versionRefusal(request, view.apps.get(id));
     if (stale !== undefined) return stale;
-    const planned = updateOf(request, view, fields, wish);
-    if (isRefusal(planned)) return planned;
+    const planned = updateOf(request, view, fields, options);
+    if (isErrorReply(planned)) return planned;
     isNew = present(view, id) === undefined;
     return appsChange(request, [planned]);
   });
   const changed = request.services.view.apps.get(id);
-  if (reply.status === 200 && changed !== undefined) tellOfPost(request, changed);
+  if (reply.status === 200 && changed !== undefined) publishApiPost(request, changed);
   return reply.status === 200 && isNew
     ? { ...reply, status: 201, headers: { ...reply.headers, Location: request.urlOf(id) } }
     : reply;
@@ -86,7 +86,7 @@ export async function updateApp(request: ApiRequest, id: string): Promise<Reply>
 /** Updates several apps atomically, in one deployment. */
 export async function updateApps(request: ApiRequest, { isDryRun = false } = {}): Promise<Reply> {
   const read = await request.readJson();
-  if (isRefusal(read)) return read;
+  if (isErrorReply(read)) return read;
   if (!Array.isArray(read.value)) return notAnObject('an array of apps');
   const items: readonly unknown[] = read.value;
   const mustExist = request.method === 'PATCH';
@@ -94,12 +94,12 @@ export async function updateApps(request: ApiRequest, { isDryRun = false } = {})
   return change(request, (view) => {
     const changes = new Map<string, AppChange>();
     for (const [at, fields] of items.entries()) {
-      if (!isFields(fields)) return notAnObject('an array of apps');
-      if (typeof fields.id !== 'string') return invalid('Invalid JSON', `/(${at})/id`, 'it is missing');
+      if (!isJsonFields(fields)) return notAnObject('an array of apps');
+      if (typeof fields.id !== 'string') return invalidFieldReply('Invalid JSON', `/(${at})/id`, 'it is missing');
       const id = absoluteId(fields.id);
       const earlier = changes.get(id)?.spec;
       const planned = updateOf(request, view, fields, { id, index: at, isPartial, mustExist, earlier });
-      if (isRefusal(planned)) return planned;
+      if (isErrorReply(planned)) return planned;
       changes.set(id, planned);
     }
     const planned = appsChange(request, [...changes.values()]);
@@ -128,23 +128,23 @@ export function restartApp(request: ApiRequest, id: string): Promise<Reply> {
 
 /* ---------------------------------------------------------------- what a client sends */
 
-function updateOf(request: ApiRequest, view: ServicesView, fields: Fields, wish: Wish): AppChange | Refusal {
-  const { id } = wish;
+function updateOf(request: ApiRequest, view: ServicesView, fields: JsonFields, options: UpdateOptions): AppChange | ErrorReply {
+  const { id } = options;
   const app = present(view, id);
-  if (app === undefined && wish.mustExist === true) return unknownApp(id);
-  if (app !== undefined && !request.rights.maySee(app.spec)) return new Refusal(403, belongsToOthers(id));
+  if (app === undefined && options.mustExist === true) return unknownApp(id);
+  if (app !== undefined && !request.rights.maySee(app.spec)) return new ErrorReply(403, hiddenIdMessage(id));
   if (app?.spec.pod !== undefined && !request.takesPodsAsApps)
-    return new Refusal(409, `${id} is a pod: it is changed at /v2/pods${id}`);
+    return new ErrorReply(409, `${id} is a pod: it is changed at /v2/pods${id}`);
   const basedOn = view.apps.get(id)?.version ?? null;
   const { version, ...others } = fields;
   if (app === undefined || version === undefined || version === null || version === app.version) {
-    const spec = specOf(request, view, others, { ...wish, existing: wish.earlier ?? app?.spec });
-    return isRefusal(spec) ? spec : { id, spec, basedOn };
+    const spec = specOf(request, view, others, { ...options, existing: options.earlier ?? app?.spec });
+    return isErrorReply(spec) ? spec : { id, spec, basedOn };
   }
   if (Object.keys(others).some((key) => key !== 'id'))
-    return invalid('Object is not valid', '/version', "The 'version' field may only be combined with the 'id' field.");
+    return invalidFieldReply('Object is not valid', '/version', "The 'version' field may only be combined with the 'id' field.");
   const wanted = parseVersion(String(version));
-  if (isRefusal(wanted)) return wanted;
+  if (isErrorReply(wanted)) return wanted;
   const older = view.versionsOf(id).find((candidate) => candidate.version === wanted);
   if (older === undefined) return unknownApp(id, wanted);
   // Marathon restores the instance count, too. `keepInstances` is our extension for `app rollback`.
@@ -156,14 +156,14 @@ function updateOf(request: ApiRequest, view: ServicesView, fields: Fields, wish:
 function specOf(
   request: ApiRequest,
   view: ServicesView,
-  fields: Fields,
+  fields: JsonFields,
   {
     existing,
     id,
     index,
     isPartial,
-  }: Partial<Wish> & { readonly existing?: AppSpec | undefined; readonly isPartial: boolean },
-): AppSpec | Refusal {
+  }: Partial<UpdateOptions> & { readonly existing?: AppSpec | undefined; readonly isPartial: boolean },
+): AppSpec | ErrorReply {
   const [top] = segmentsOf(absoluteId(id ?? String(fields.id ?? '')));
   const enforceRole = view.groups.get(`/${top}`)?.enforceRole;
   const read = request.takesPodsAsApps ? readAppOrPod : readApp;
@@ -175,15 +175,15 @@ function specOf(
     defaults: request.rights.defaults,
     onWarnings: (warnings) => request.warn(warningsAt(index === undefined ? [] : [index], warnings)),
   });
-  return isSpecErrors(spec) ? new Refusal(422, spec.message, { details: spec.details }) : spec;
+  return isSpecErrors(spec) ? new ErrorReply(422, spec.message, { details: spec.details }) : spec;
 }
 
 /* ---------------------------------------------------------------- shared */
 
 /** Publishes the event that names the client of a change, which only the HTTP layer knows. */
-function tellOfPost({ exchange, tell }: ApiRequest, app: App): void {
+function publishApiPost({ exchange, tell }: ApiRequest, app: App): void {
   const asked = { clientIp: exchange.remoteIp, uri: exchange.path };
-  if (app.spec.pod === undefined) tell('api_post_event', { ...asked, appDefinition: writeVersion(app) });
+  if (app.spec.pod === undefined) tell('api_post_event', { ...asked, appDefinition: writeAppVersion(app) });
   else tell('pod_updated_event', asked);
 }
 
@@ -197,11 +197,11 @@ function appsChange(request: ApiRequest, apps: readonly AppChange[]): AppsChange
 }
 
 /** Enforces `If-Match: "VERSION"`. Returns an error if the app has a different version. */
-function versionRefusal({ exchange, rights }: ApiRequest, app: App | undefined): Refusal | undefined {
+function versionRefusal({ exchange, rights }: ApiRequest, app: App | undefined): ErrorReply | undefined {
   const wanted = exchange.header('if-match');
   if (wanted === undefined || wanted === '*') return undefined;
-  if (app !== undefined && !rights.maySee(app.spec)) return new Refusal(403, belongsToOthers(app.spec.id));
+  if (app !== undefined && !rights.maySee(app.spec)) return new ErrorReply(403, hiddenIdMessage(app.spec.id));
   const versions = wanted.split(',').map((tag) => tag.trim().replace(/^(?:W\/)?"(.*)"$/, '$1'));
   if (app !== undefined && versions.includes(app.version)) return undefined;
-  return new Refusal(412, app === undefined ? 'There is no such app' : `The app has version ${app.version} by now`);
+  return new ErrorReply(412, app === undefined ? 'There is no such app' : `The app has version ${app.version} by now`);
 }

@@ -4,7 +4,7 @@ import type { BodyPart } from '../../../http/body-parts.js';
 import type { App } from '../../core/model.js';
 import type { ServicesView } from '../../core/view.js';
 import { inSlices } from '../in-slices.js';
-import { type AppTexts, textPart } from './app-texts.js';
+import { type AppJsonCache, textPart } from './app-texts.js';
 import type { Embed } from './embed.js';
 
 interface Wanted {
@@ -27,7 +27,7 @@ export function isApp({ spec }: App): boolean {
 /** Serializes apps as a comma-separated list between the strings `before` and `after`. */
 export async function writeAppList(
   view: ServicesView,
-  texts: AppTexts,
+  texts: AppJsonCache,
   { after, before, ...wanted }: Wanted & { readonly before: string; readonly after: string },
 ): Promise<readonly BodyPart[]> {
   const parts = [textPart(before)];
@@ -42,7 +42,7 @@ export async function writeAppList(
 /** Returns each app's JSON by id, in input order. */
 export async function writeEachApp(
   view: ServicesView,
-  texts: AppTexts,
+  texts: AppJsonCache,
   { apps, embed }: Wanted,
 ): Promise<ReadonlyMap<string, readonly BodyPart[]>> {
   const written = new Map<string, readonly BodyPart[]>();

@@ -14,7 +14,7 @@ import { listedTasksOf } from './listed-tasks.js';
 import { countTasks, writeFailure, writeReadinessResults, writeTask } from './task-json.js';
 import { writeTaskStats } from './task-stats.js';
 
-interface Pieces {
+interface Fragments {
   readonly revision: number;
   readonly app: App;
   /** The app's JSON object without its closing brace. */
@@ -32,9 +32,9 @@ export function textPart(text: string): BodyPart {
   return BodyPart.of(text);
 }
 
-export class AppTexts {
+export class AppJsonCache {
   readonly #view: ServicesView;
-  readonly #kept = new Map<string, Pieces>();
+  readonly #cache = new Map<string, Fragments>();
 
   constructor(view: ServicesView) {
     this.#view = view;
@@ -44,21 +44,21 @@ export class AppTexts {
   textOf(app: App, embed: Embed, deployments: readonly string[], nowMs: number): readonly BodyPart[] {
     const { id } = app.spec;
     const revision = this.#view.revisionOf(id);
-    let pieces = this.#kept.get(id);
-    if (pieces === undefined || pieces.revision !== revision || pieces.app !== app) {
-      pieces = this.#write(app, revision);
-      this.#kept.set(id, pieces);
+    let fragments = this.#cache.get(id);
+    if (fragments === undefined || fragments.revision !== revision || fragments.app !== app) {
+      fragments = this.#write(app, revision);
+      this.#cache.set(id, fragments);
     }
     const parts = [
-      pieces.head,
+      fragments.head,
       member(
         'deployments',
         deployments.map((deployment) => ({ id: deployment })),
       ),
     ];
-    if (embed.tasks) parts.push(pieces.tasks);
-    if (embed.lastTaskFailure) parts.push(pieces.failure);
-    if (embed.readiness) parts.push(deployments.length > 0 ? pieces.readinessInDeployment : pieces.readiness);
+    if (embed.tasks) parts.push(fragments.tasks);
+    if (embed.lastTaskFailure) parts.push(fragments.failure);
+    if (embed.readiness) parts.push(deployments.length > 0 ? fragments.readinessInDeployment : fragments.readiness);
     if (embed.taskStats) {
       const instances = [...this.#view.instancesOf(id).values()];
       parts.push(member('taskStats', writeTaskStats(app, instances, nowMs)));
@@ -69,11 +69,11 @@ export class AppTexts {
 
   /** Evicts the entries of deleted apps. */
   prune(): void {
-    if (this.#kept.size <= this.#view.apps.size) return;
-    for (const id of this.#kept.keys()) if (!this.#view.apps.has(id)) this.#kept.delete(id);
+    if (this.#cache.size <= this.#view.apps.size) return;
+    for (const id of this.#cache.keys()) if (!this.#view.apps.has(id)) this.#cache.delete(id);
   }
 
-  #write(app: App, revision: number): Pieces {
+  #write(app: App, revision: number): Fragments {
     const { id } = app.spec;
     const instances = this.#view.instancesOf(id);
     const failure = this.#view.lastFailureOf(id);
@@ -90,14 +90,14 @@ export class AppTexts {
 }
 
 /** Serializes one version of an app, current or historical. */
-export function writeVersion(app: App): object {
+export function writeAppVersion(app: App): object {
   const { version, lastScalingAt, lastConfigChangeAt } = app;
   return { ...writeApp(app.spec), version, versionInfo: { lastScalingAt, lastConfigChangeAt } };
 }
 
 function writeWithCounts(app: App, counts: ReturnType<typeof countTasks>): object {
   return {
-    ...writeVersion(app),
+    ...writeAppVersion(app),
     tasksStaged: counts.staged,
     tasksRunning: counts.running,
     tasksHealthy: counts.healthy,

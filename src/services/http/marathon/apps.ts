@@ -4,17 +4,17 @@ import { isRejection } from '../../../base/rejection.js';
 import type { App } from '../../core/model.js';
 import { isWithin } from '../../spec/app-id.js';
 import type { ApiRequest } from '../api-request.js';
-import { json, Refusal, type Reply, unknownApp } from '../reply.js';
+import { json, ErrorReply, type Reply, unknownApp } from '../reply.js';
 import { appsOf, isApp, writeAppList } from './app-list.js';
-import { type AppTexts, writeVersion } from './app-texts.js';
-import { EVERYTHING_OF_ONE, readEmbed } from './embed.js';
+import { type AppJsonCache, writeAppVersion } from './app-texts.js';
+import { SINGLE_APP_EMBED, readEmbed } from './embed.js';
 import { hasEverExisted, unknownGroup } from './groups.js';
 import { parseSelector, type Selector } from './selector.js';
 
-export async function listApps({ query, rights, services }: ApiRequest, texts: AppTexts): Promise<Reply> {
+export async function listApps({ query, rights, services }: ApiRequest, texts: AppJsonCache): Promise<Reply> {
   const label = query.get('label');
   const selector: Selector | ReturnType<typeof parseSelector> = label ? parseSelector(label) : () => true;
-  if (isRejection(selector)) return new Refusal(422, selector.message);
+  if (isRejection(selector)) return new ErrorReply(422, selector.message);
   const hasCommand = containing(query.get('cmd'));
   const hasId = containing(query.get('id'));
   const apps = appsOf(services.view).filter(
@@ -26,21 +26,21 @@ export async function listApps({ query, rights, services }: ApiRequest, texts: A
 }
 
 /** Lists all apps below a group, for paths that end in `*`. */
-export async function listGroupApps(request: ApiRequest, texts: AppTexts, group: string): Promise<Reply> {
+export async function listGroupApps(request: ApiRequest, texts: AppJsonCache, group: string): Promise<Reply> {
   const { query, rights, services } = request;
   if (!hasEverExisted(request, group)) return unknownGroup(group);
   const apps = appsOf(services.view).filter(({ spec }) => isWithin(spec.id, group) && rights.maySee(spec));
-  const embed = readEmbed(query, EVERYTHING_OF_ONE);
+  const embed = readEmbed(query, SINGLE_APP_EMBED);
   return {
     status: 200,
     body: await writeAppList(services.view, texts, { apps, embed, before: '{"*":[', after: ']}' }),
   };
 }
 
-export async function showApp(request: ApiRequest, texts: AppTexts, id: string): Promise<Reply> {
+export async function showApp(request: ApiRequest, texts: AppJsonCache, id: string): Promise<Reply> {
   const app = findApp(request, id);
   if (app === undefined) return unknownApp(id);
-  const embed = readEmbed(request.query, EVERYTHING_OF_ONE);
+  const embed = readEmbed(request.query, SINGLE_APP_EMBED);
   const around = { before: '{"app":', after: '}' };
   return { status: 200, body: await writeAppList(request.services.view, texts, { apps: [app], embed, ...around }) };
 }
@@ -55,7 +55,7 @@ export function showVersion(request: ApiRequest, id: string, version: string): R
   const found = request.services.view.versionsOf(id).find((app) => app.version === version);
   return found === undefined || !request.rights.maySee(found.spec)
     ? unknownApp(id, version)
-    : json(writeVersion(found));
+    : json(writeAppVersion(found));
 }
 
 /** Returns the app or pod, or undefined if it is missing, being deleted, or hidden from the caller. */

@@ -5,43 +5,43 @@
 
 import { MesoError } from '../../../base/error.js';
 import { LOCKED_MESSAGE } from '../../core/changes.js';
-import type { Answer, Change } from '../../core/protocol.js';
+import type { AppChangeResult, ServicesChange } from '../../core/protocol.js';
 import type { ServicesView } from '../../core/view.js';
 import type { ApiRequest } from '../api-request.js';
-import { isRefusal, json, Refusal, type Reply } from '../reply.js';
+import { isErrorReply, json, ErrorReply, type Reply } from '../reply.js';
 import { withWarnings } from '../warning-header.js';
 
-const MAX_TURNS = 10;
+const MAX_ATTEMPTS = 10;
 
-export type Settled = Exclude<Answer, { readonly type: 'stale' }>;
+export type FinalChangeResult = Exclude<AppChangeResult, { readonly type: 'stale' }>;
 
 export async function change(
   request: ApiRequest,
-  plan: (view: ServicesView) => Change | Refusal,
-  write: (answer: Settled) => Reply = replyTo,
+  plan: (view: ServicesView) => ServicesChange | ErrorReply,
+  write: (answer: FinalChangeResult) => Reply = replyToChangeResult,
 ): Promise<Reply> {
-  for (let turn = 0; turn < MAX_TURNS; turn++) {
+  for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
     request.warnings = [];
     const planned = plan(request.services.view);
-    if (isRefusal(planned)) return planned;
-    const answer = request.authorize(planned) ?? (await ask(request, planned));
-    if (isRefusal(answer)) return answer;
+    if (isErrorReply(planned)) return planned;
+    const answer = request.authorize(planned) ?? (await submitOnce(request, planned));
+    if (isErrorReply(answer)) return answer;
     if (answer.type === 'refused') return write({ ...answer, message: request.withoutHiddenIds(answer.message) });
     if (answer.type !== 'stale') return withWarnings(write(answer), request.warnings);
   }
-  return new Refusal(503, 'Others change the same apps all the time: try again');
+  return new ErrorReply(503, 'Others change the same apps all the time: try again');
 }
 
-async function ask({ note, onAccepted, services }: ApiRequest, planned: Change): Promise<Answer | Refusal> {
+async function submitOnce({ note, onAccepted, services }: ApiRequest, planned: ServicesChange): Promise<AppChangeResult | ErrorReply> {
   try {
     return await services.ask(planned, note, onAccepted);
   } catch (error) {
     if (!(error instanceof MesoError)) throw error;
-    return new Refusal(503, error.message);
+    return new ErrorReply(503, error.message);
   }
 }
 
-export function replyTo(answer: Settled): Reply {
+export function replyToChangeResult(answer: FinalChangeResult): Reply {
   switch (answer.type) {
     case 'deployed':
       return json(
@@ -52,11 +52,11 @@ export function replyTo(answer: Settled): Reply {
     case 'planned':
       return json({});
     case 'locked':
-      return new Refusal(409, LOCKED_MESSAGE, { deployments: answer.deployments.map((id) => ({ id })) });
+      return new ErrorReply(409, LOCKED_MESSAGE, { deployments: answer.deployments.map((id) => ({ id })) });
     case 'unknown':
-      return new Refusal(404, answer.what);
+      return new ErrorReply(404, answer.what);
     case 'refused':
-      return new Refusal(answer.status, answer.message);
+      return new ErrorReply(answer.status, answer.message);
   }
 }
 

@@ -4,13 +4,13 @@ import type { Deployment } from '../../core/model.js';
 import { isPodIn, writeAction, writeStep } from '../../core/pod-actions.js';
 import type { ServicesView } from '../../core/view.js';
 import type { ApiRequest } from '../api-request.js';
-import { json, Refusal, type Reply } from '../reply.js';
-import { change, replyTo } from './change.js';
+import { json, ErrorReply, type Reply } from '../reply.js';
+import { change, replyToChangeResult } from './change.js';
 import { writeReadinessResults } from './task-json.js';
 
 export function listDeployments(request: ApiRequest): Reply {
   const { view } = request.services;
-  return json([...view.deployments.values()].filter((one) => isSeen(request, one)).map((one) => write(one, view)));
+  return json([...view.deployments.values()].filter((one) => isVisible(request, one)).map((one) => write(one, view)));
 }
 
 /** Rolls a deployment back with a new one. With `force`, only stops it. */
@@ -20,15 +20,15 @@ export function cancelDeployment(request: ApiRequest, id: string): Promise<Reply
     request,
     (view) => {
       const deployment = view.deployments.get(id);
-      if (deployment === undefined || !isSeen(request, deployment))
-        return new Refusal(404, `DeploymentPlan ${id} does not exist`);
+      if (deployment === undefined || !isVisible(request, deployment))
+        return new ErrorReply(404, `DeploymentPlan ${id} does not exist`);
       return { type: 'cancel', deploymentId: id, force };
     },
-    (answer) => (answer.type === 'done' ? { status: 202 } : replyTo(answer)),
+    (answer) => (answer.type === 'done' ? { status: 202 } : replyToChangeResult(answer)),
   );
 }
 
-function isSeen({ rights, services }: ApiRequest, { affectedApps, original }: Deployment): boolean {
+function isVisible({ rights, services }: ApiRequest, { affectedApps, original }: Deployment): boolean {
   return affectedApps.every((id) => {
     const spec = services.view.apps.get(id)?.spec ?? original[id]?.spec;
     return spec === undefined ? rights.seesAll : rights.maySee(spec);

@@ -9,7 +9,7 @@ export interface Embed {
   readonly taskStats: boolean;
 }
 
-export const EVERYTHING_OF_ONE: Embed = { tasks: true, lastTaskFailure: true, readiness: false, taskStats: false };
+export const SINGLE_APP_EMBED: Embed = { tasks: true, lastTaskFailure: true, readiness: false, taskStats: false };
 
 const PREFIX = /^(?:group\.)?apps?\./;
 

@@ -1,39 +1,39 @@
 /** Routes that change a tree of groups and apps atomically, in one deployment. */
 
-import { isSame } from '../../core/configuration.js';
+import { isDeepEqual } from '../../core/configuration.js';
 import type { Group } from '../../core/model.js';
 import { isPodIn, writeStep } from '../../core/pod-actions.js';
-import type { AppChange, Change } from '../../core/protocol.js';
-import { isKept } from '../../core/reservation-book.js';
+import type { AppChange, ServicesChange } from '../../core/protocol.js';
+import { isReservationRetained } from '../../core/reservation-book.js';
 import type { ServicesView } from '../../core/view.js';
 import { absoluteId, isWithin, segmentsOf } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { type GroupNote, type GroupUpdate, readGroup } from '../../spec/read-group.js';
+import { type GroupSettings, type GroupUpdate, readGroup } from '../../spec/read-group.js';
 import { isSpecErrors } from '../../spec/spec-errors.js';
-import type { ApiRequest, Fields } from '../api-request.js';
+import type { ApiRequest, JsonFields } from '../api-request.js';
 import { findGroupRoles, HIDDEN_MEMBERS, hasHiddenMembers } from '../group-roles.js';
-import { invalid, isRefusal, json, Refusal, type Reply } from '../reply.js';
+import { invalidFieldReply, isErrorReply, json, ErrorReply, type Reply } from '../reply.js';
 import { appsAndPodsOf } from './app-list.js';
-import { change, replyTo } from './change.js';
+import { change, replyToChangeResult } from './change.js';
 import { groupAt, groupVersionsOf, settingsWithin } from './group-history.js';
-import { appsWithin, isThere, unknownGroup, versionOf } from './groups.js';
+import { appsWithin, groupExists, unknownGroup, groupVersionOf } from './groups.js';
 import { parseVersion } from './times.js';
 
 type Tree = Extract<GroupUpdate, { readonly kind: 'tree' }> & {
   /** The groups as they were at the version that a rollback restores. They keep their roles. */
   readonly restored?: ReadonlyMap<string, Group>;
 };
-type AppsChange = Extract<Change, { readonly type: 'apps' }>;
+type AppsChange = Extract<ServicesChange, { readonly type: 'apps' }>;
 
 export async function createGroup(request: ApiRequest, base: string): Promise<Reply> {
   const fields = await request.readFields();
-  if (isRefusal(fields)) return fields;
+  if (isErrorReply(fields)) return fields;
   const id = idIn(fields, base);
   const reply = await change(request, (view) => {
-    if (isThere(request, id)) return new Refusal(409, `Group ${id} is already created. Use PUT to change this group.`);
-    if (view.apps.has(id)) return new Refusal(409, `An app with the path ${id} already exists.`);
+    if (groupExists(request, id)) return new ErrorReply(409, `Group ${id} is already created. Use PUT to change this group.`);
+    if (view.apps.has(id)) return new ErrorReply(409, `An app with the path ${id} already exists.`);
     const tree = treeOf(request, view, fields, base);
-    if (isRefusal(tree)) return tree;
+    if (isErrorReply(tree)) return tree;
     // Store a record, so that the group exists even if it is empty.
     const note = tree.groups.get(id) ?? { id, dependencies: [], enforceRole: false };
     return changeOf(request, view, { ...tree, groups: new Map([...tree.groups, [id, note]]) });
@@ -45,7 +45,7 @@ export async function createGroup(request: ApiRequest, base: string): Promise<Re
 
 export async function updateGroup(request: ApiRequest, base: string): Promise<Reply> {
   const fields = await request.readFields();
-  if (isRefusal(fields)) return fields;
+  if (isErrorReply(fields)) return fields;
   return updateTree(request, fields, base);
 }
 
@@ -54,15 +54,15 @@ export function rollBackGroup(request: ApiRequest, id: string, version: string):
   return updateTree(request, { version }, id);
 }
 
-function updateTree(request: ApiRequest, fields: Fields, base: string): Promise<Reply> {
+function updateTree(request: ApiRequest, fields: JsonFields, base: string): Promise<Reply> {
   // Marathon plans a dry run without looking at running deployments.
   const mode = request.flag('dryRun') ? { isDryRun: true, ignoresLocks: true } : {};
-  const plan = (view: ServicesView): AppsChange | Refusal => {
+  const plan = (view: ServicesView): AppsChange | ErrorReply => {
     const tree = treeOf(request, view, fields, base);
-    return isRefusal(tree) ? tree : { ...changeOf(request, view, tree), ...mode };
+    return isErrorReply(tree) ? tree : { ...changeOf(request, view, tree), ...mode };
   };
   return change(request, plan, (answer) => {
-    if (answer.type !== 'planned') return replyTo(answer);
+    if (answer.type !== 'planned') return replyToChangeResult(answer);
     const isPod = isPodIn(request.services.view, { original: {} });
     return json({ steps: answer.steps.map((step) => writeStep(step, isPod)) });
   });
@@ -71,12 +71,12 @@ function updateTree(request: ApiRequest, fields: Fields, base: string): Promise<
 /** Sets a group's `enforceRole`, the only field that PATCH can change. */
 export async function patchGroup(request: ApiRequest, id: string): Promise<Reply> {
   const fields = await request.readFields();
-  if (isRefusal(fields)) return fields;
+  if (isErrorReply(fields)) return fields;
   const { enforceRole } = fields;
-  if (typeof enforceRole !== 'boolean') return invalid('Invalid JSON', '/enforceRole', 'error.expected.jsboolean');
-  if (segmentsOf(id).length !== 1) return invalid('Object is not valid', '/id', 'only groups at the top have a role');
+  if (typeof enforceRole !== 'boolean') return invalidFieldReply('Invalid JSON', '/enforceRole', 'error.expected.jsboolean');
+  if (segmentsOf(id).length !== 1) return invalidFieldReply('Object is not valid', '/id', 'only groups at the top have a role');
   const reply = await change(request, (view) => {
-    if (!isThere(request, id)) return unknownGroup(id);
+    if (!groupExists(request, id)) return unknownGroup(id);
     const note = { id, dependencies: view.groups.get(id)?.dependencies ?? [], enforceRole };
     return changeOf(request, view, { kind: 'tree', apps: new Map(), groups: new Map([[id, note]]) });
   });
@@ -85,7 +85,7 @@ export async function patchGroup(request: ApiRequest, id: string): Promise<Reply
 
 export function deleteGroup(request: ApiRequest, id: string): Promise<Reply> {
   return change(request, (view) => {
-    if (!isThere(request, id)) return unknownGroup(id);
+    if (!groupExists(request, id)) return unknownGroup(id);
     const apps = appsAndPodsOf(view).filter(({ spec }) => spec.id !== id && isWithin(spec.id, id));
     const groups = [...view.groups.keys()].filter((group) => isWithin(group, id));
     return changeOf(request, view, {
@@ -96,17 +96,17 @@ export function deleteGroup(request: ApiRequest, id: string): Promise<Reply> {
   });
 }
 
-function idIn({ id }: Fields, base: string): string {
+function idIn({ id }: JsonFields, base: string): string {
   return typeof id === 'string' ? absoluteId(id, base) : base;
 }
 
-function treeOf(request: ApiRequest, view: ServicesView, fields: Fields, base: string): Tree | Refusal {
+function treeOf(request: ApiRequest, view: ServicesView, fields: JsonFields, base: string): Tree | ErrorReply {
   // The validation errors of scaling name each app and its number of instances.
   if ('scaleBy' in fields && hasHiddenMembers(view, request.rights, idIn(fields, base)))
-    return new Refusal(403, HIDDEN_MEMBERS);
+    return new ErrorReply(403, HIDDEN_MEMBERS);
   const apps = new Map(appsAndPodsOf(view).map(({ spec }) => [spec.id, spec]));
   const id = idIn(fields, base);
-  const version = 'version' in fields ? versionOf(request, appsWithin(request, id), id) : undefined;
+  const version = 'version' in fields ? groupVersionOf(request, appsWithin(request, id), id) : undefined;
   const update = readGroup(fields, base, {
     apps,
     groups: view.groups,
@@ -114,10 +114,10 @@ function treeOf(request: ApiRequest, view: ServicesView, fields: Fields, base: s
     version,
     onWarnings: request.warn,
   });
-  if (isSpecErrors(update)) return new Refusal(422, update.message, { details: update.details });
+  if (isSpecErrors(update)) return new ErrorReply(422, update.message, { details: update.details });
   if (update.kind === 'tree') return 'scaleBy' in fields ? update : withEmptyGroup(view, update, id);
   const target = parseVersion(update.version);
-  return isRefusal(target) ? target : treeAt(request, id, target);
+  return isErrorReply(target) ? target : treeAt(request, id, target);
 }
 
 /** A new group without members or settings exists only if it has a record. */
@@ -127,34 +127,34 @@ function withEmptyGroup(view: ServicesView, tree: Tree, id: string): Tree {
 }
 
 /** Deletes what was created since `version`, and restores what was changed or deleted. */
-function treeAt(request: ApiRequest, id: string, version: string): Tree | Refusal {
+function treeAt(request: ApiRequest, id: string, version: string): Tree | ErrorReply {
   const { view } = request.services;
   if (!groupVersionsOf(request, id).includes(version))
-    return new Refusal(422, `Group ${id} is not known in version ${version}`);
+    return new ErrorReply(422, `Group ${id} is not known in version ${version}`);
   const past = groupAt(request, id, version);
   if (past.incomplete !== undefined)
-    return new Refusal(
+    return new ErrorReply(
       409,
       `Cannot roll back ${id}: the state of ${past.incomplete} at that version is no longer stored. Choose a later version, or roll back each app separately`,
     );
   if (version < (view.archiveStart ?? '') && !request.flag('allowIncomplete'))
-    return new Refusal(
+    return new ErrorReply(
       409,
       `Cannot roll back ${id}: that version is from an earlier release of mesoctl, which did not keep deleted apps or earlier group settings. Add ?allowIncomplete=true to restore only what is still stored, or roll back each app separately`,
     );
   const apps = new Map<string, AppSpec | null>(appsWithin(request, id).map(({ spec }) => [spec.id, null]));
   for (const { spec } of past.apps) apps.set(spec.id, spec);
   for (const [appId, spec] of apps)
-    if (spec === null && view.reservationsOf(appId).some(isKept))
-      return new Refusal(
+    if (spec === null && view.reservationsOf(appId).some(isReservationRetained))
+      return new ErrorReply(
         409,
         `Cannot roll back ${id}: that would delete ${appId} with the data in its persistent volumes. Delete that app first, or roll back each app separately`,
       );
-  const groups = new Map<string, GroupNote | null>();
+  const groups = new Map<string, GroupSettings | null>();
   for (const group of settingsWithin(request, id)) if (!past.groups.has(group.id)) groups.set(group.id, null);
   for (const [groupId, group] of past.groups) {
     const current = view.groups.get(groupId);
-    if (current === undefined || !isSame(withoutVersion(current), withoutVersion(group))) groups.set(groupId, group);
+    if (current === undefined || !isDeepEqual(withoutVersion(current), withoutVersion(group))) groups.set(groupId, group);
   }
   return { kind: 'tree', apps, groups, restored: past.groups };
 }
@@ -174,6 +174,6 @@ function changeOf(request: ApiRequest, view: ServicesView, tree: Tree): AppsChan
   return { type: 'apps', apps: changes, groups: notes, force: request.flag('force') };
 }
 
-function withoutVersion({ dependencies, enforceRole, id }: GroupNote): Omit<Group, 'version'> {
+function withoutVersion({ dependencies, enforceRole, id }: GroupSettings): Omit<Group, 'version'> {
   return { id, dependencies, enforceRole };
 }

@@ -1,6 +1,6 @@
 /** A group as it was at an earlier version, from the histories of its apps and from the archive. Only apps that the caller may see count. */
 import { isGap } from '../../core/archive.js';
-import { MAX_OLDER } from '../../core/history.js';
+import { MAX_PREVIOUS_VERSIONS } from '../../core/history.js';
 import type { App, ArchiveEntry, Group } from '../../core/model.js';
 import { isWithin } from '../../spec/app-id.js';
 import type { ApiRequest } from '../api-request.js';
@@ -55,9 +55,9 @@ function appAt(history: readonly App[], version: string): App | 'unknown' | unde
   const createdAt = history[0]?.createdAt;
   if (createdAt !== undefined && version < createdAt) return undefined;
   const index = history.findIndex((app) => app.version <= version);
-  if (index === -1) return createdAt === undefined && history.length <= MAX_OLDER ? undefined : 'unknown';
+  if (index === -1) return createdAt === undefined && history.length <= MAX_PREVIOUS_VERSIONS ? undefined : 'unknown';
   // Beyond the limit only the versions that tasks or a rollback need are kept, so the ones in between are missing.
-  return index > MAX_OLDER && history[index]?.version !== version ? 'unknown' : history[index];
+  return index > MAX_PREVIOUS_VERSIONS && history[index]?.version !== version ? 'unknown' : history[index];
 }
 
 function historiesWithin({ rights, services: { view } }: ApiRequest, id: string): readonly (readonly App[])[] {

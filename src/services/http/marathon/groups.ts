@@ -7,20 +7,20 @@ import { type GroupObject, writeGroup } from '../../spec/write-group.js';
 import type { ApiRequest } from '../api-request.js';
 import { visibleGroups } from '../group-roles.js';
 import { inSlices } from '../in-slices.js';
-import { json, Refusal, type Reply } from '../reply.js';
+import { json, ErrorReply, type Reply } from '../reply.js';
 import { appsAndPodsOf, isApp, writeAppList, writeEachApp } from './app-list.js';
-import { type AppTexts, textPart, writeVersion } from './app-texts.js';
+import { type AppJsonCache, textPart, writeAppVersion } from './app-texts.js';
 import { type GroupEmbed, readEmbed, readGroupEmbed } from './embed.js';
 import { groupAt, groupVersionsOf, lastArchivedAt, settingsWithin } from './group-history.js';
 import { writePodInGroup } from './pod-json.js';
 
 type Texts = readonly BodyPart[];
 
-export function unknownGroup(id: string): Refusal {
-  return new Refusal(404, `Group '${id}' does not exist`);
+export function unknownGroup(id: string): ErrorReply {
+  return new ErrorReply(404, `Group '${id}' does not exist`);
 }
 
-export async function showGroup(request: ApiRequest, texts: AppTexts, id: string): Promise<Reply> {
+export async function showGroup(request: ApiRequest, texts: AppJsonCache, id: string): Promise<Reply> {
   const { query, services } = request;
   const { view } = services;
   const all = appsWithin(request, id);
@@ -29,7 +29,7 @@ export async function showGroup(request: ApiRequest, texts: AppTexts, id: string
     id,
     written,
     visibleGroups(view, request.rights),
-    versionOf(request, all, id),
+    groupVersionOf(request, all, id),
     await writePods(request, all),
   );
   if (group === undefined) return unknownGroup(id);
@@ -37,7 +37,7 @@ export async function showGroup(request: ApiRequest, texts: AppTexts, id: string
 }
 
 /** Returns all apps below the group as a plain JSON array. */
-export async function showGroupApps(request: ApiRequest, texts: AppTexts, id: string): Promise<Reply> {
+export async function showGroupApps(request: ApiRequest, texts: AppJsonCache, id: string): Promise<Reply> {
   const list = {
     apps: appsWithin(request, id).filter(isApp),
     embed: readEmbed(request.query),
@@ -48,18 +48,18 @@ export async function showGroupApps(request: ApiRequest, texts: AppTexts, id: st
 }
 
 export function listGroupVersions(request: ApiRequest, id: string): Reply {
-  return isThere(request, id) ? json(groupVersionsOf(request, id)) : unknownGroup(id);
+  return groupExists(request, id) ? json(groupVersionsOf(request, id)) : unknownGroup(id);
 }
 
 export async function showGroupVersion(request: ApiRequest, id: string, version: string): Promise<Reply> {
-  if (!isThere(request, id)) return unknownGroup(id);
+  if (!groupExists(request, id)) return unknownGroup(id);
   if (!groupVersionsOf(request, id).includes(version))
-    return new Refusal(404, `Group '${id}' does not exist in version ${version}`);
+    return new ErrorReply(404, `Group '${id}' does not exist in version ${version}`);
   const past = groupAt(request, id, version);
   if (past.incomplete !== undefined)
-    return new Refusal(404, `Version ${version} of group '${id}' is no longer stored in full`);
+    return new ErrorReply(404, `Version ${version} of group '${id}' is no longer stored in full`);
   const all = past.apps.filter(({ spec }) => request.rights.maySee(spec));
-  const apps = new Map(all.filter(isApp).map((app) => [app.spec.id, [textPart(JSON.stringify(writeVersion(app)))]]));
+  const apps = new Map(all.filter(isApp).map((app) => [app.spec.id, [textPart(JSON.stringify(writeAppVersion(app)))]]));
   const visible = visibleGroups(request.services.view, request.rights);
   const groups = new Map([...past.groups].filter(([groupId]) => request.rights.seesAll || visible.has(groupId)));
   const group = writeGroup(id, apps, groups, version, await writePods(request, all));
@@ -76,17 +76,17 @@ export function appsWithin({ rights, services }: ApiRequest, id: string): App[] 
 }
 
 /** Whether the group exists for the caller, by having visible members or stored settings. */
-export function isThere(request: ApiRequest, id: string): boolean {
+export function groupExists(request: ApiRequest, id: string): boolean {
   if (id === '/' || appsWithin(request, id).length > 0) return true;
   return [...visibleGroups(request.services.view, request.rights).keys()].some((group) => isWithin(group, id));
 }
 
 /** Also true for a group that disappeared with its last app, which Marathon would have kept. */
 export function hasEverExisted(request: ApiRequest, id: string): boolean {
-  return isThere(request, id) || lastArchivedAt(request, id) !== '';
+  return groupExists(request, id) || lastArchivedAt(request, id) !== '';
 }
 
-export function versionOf(request: ApiRequest, apps: readonly App[], id: string): string {
+export function groupVersionOf(request: ApiRequest, apps: readonly App[], id: string): string {
   let newest = lastArchivedAt(request, id) || new Date(0).toISOString();
   for (const { version } of apps) if (version > newest) newest = version;
   for (const { version } of settingsWithin(request, id)) if (version > newest) newest = version;

@@ -1,11 +1,11 @@
 /** Marathon's `/v2/info` and `/v2/leader`. They use only Marathon's fields, because strict clients reject others. */
 import type { ApiRequest } from '../api-request.js';
-import { json, Refusal, type Reply } from '../reply.js';
+import { json, ErrorReply, type Reply } from '../reply.js';
 
 /** The Marathon version whose API is implemented. */
 export const MARATHON_VERSION = '1.11.24';
 
-export interface AboutScheduler {
+export interface SchedulerInfo {
   /** HOST:PORT of this process. */
   readonly address: string;
   readonly port: number;
@@ -13,7 +13,7 @@ export interface AboutScheduler {
   readonly defaultUser: string;
 }
 
-export function showInfo({ services }: ApiRequest, { address, defaultUser, masters, port }: AboutScheduler): Reply {
+export function showInfo({ services }: ApiRequest, { address, defaultUser, masters, port }: SchedulerInfo): Reply {
   return json({
     name: 'marathon',
     version: MARATHON_VERSION,
@@ -38,10 +38,10 @@ export function showInfo({ services }: ApiRequest, { address, defaultUser, maste
   });
 }
 
-export function showLeader({ address }: AboutScheduler): Reply {
+export function showLeader({ address }: SchedulerInfo): Reply {
   return json({ leader: address });
 }
 
 export function refuseAbdication(): Reply {
-  return new Refusal(422, 'Who schedules is not moved by hand: stop this process, and another one takes over');
+  return new ErrorReply(422, 'Who schedules is not moved by hand: stop this process, and another one takes over');
 }

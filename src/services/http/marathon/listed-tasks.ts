@@ -1,11 +1,11 @@
 /** Selects the tasks that Marathon's API lists for an app. Pure. */
-import { type App, type Instance, type Place, taskIdOf } from '../../core/model.js';
+import { type App, type Instance, type InstancePlacement, taskIdOf } from '../../core/model.js';
 import type { ServicesView } from '../../core/view.js';
 
 export interface ListedTask {
   readonly app: App;
   readonly instance: Instance;
-  readonly place: Place;
+  readonly place: InstancePlacement;
   /** Set if the task has terminated, and is listed only because its persistent volumes remain. */
   readonly terminalState?: string | undefined;
 }
@@ -28,6 +28,6 @@ export function listedTasksOf(view: ServicesView, app: App): readonly ListedTask
   return tasks;
 }
 
-function hasTask(instance: Instance | undefined): instance is Instance & { readonly place: Place } {
+function hasTask(instance: Instance | undefined): instance is Instance & { readonly place: InstancePlacement } {
   return instance?.place !== undefined && instance.phase !== 'waiting';
 }

@@ -5,15 +5,15 @@
 
 import { absoluteId } from '../../spec/app-id.js';
 import type { ApiRequest } from '../api-request.js';
-import { findWay, type Paths } from '../find-way.js';
-import { isRefusal, json, type Reply } from '../reply.js';
+import { matchRoute, type RouteTable } from '../find-way.js';
+import { isErrorReply, json, type Reply } from '../reply.js';
 import { createApp, deleteApp, restartApp, updateApp, updateApps } from './app-changes.js';
-import type { AppTexts } from './app-texts.js';
+import type { AppJsonCache } from './app-texts.js';
 import { listApps, listGroupApps, listVersions, showApp, showVersion } from './apps.js';
 import { cancelDeployment, listDeployments } from './deployments.js';
 import { createGroup, deleteGroup, patchGroup, rollBackGroup, updateGroup } from './group-changes.js';
 import { listGroupVersions, showGroup, showGroupApps, showGroupVersion } from './groups.js';
-import { type AboutScheduler, refuseAbdication, showInfo, showLeader } from './info.js';
+import { type SchedulerInfo, refuseAbdication, showInfo, showLeader } from './info.js';
 import {
   createPod,
   deletePod,
@@ -31,18 +31,18 @@ import { resetDelay, showQueue } from './queue.js';
 import { killAppTasks, killTask, killTasks, listAppTasks, listTasks } from './tasks.js';
 import { parseVersion } from './times.js';
 
-export interface Asked {
+export interface MarathonRouteContext {
   readonly request: ApiRequest;
-  readonly texts: AppTexts;
-  readonly about: AboutScheduler;
+  readonly texts: AppJsonCache;
+  readonly about: SchedulerInfo;
   /** The absolute id from the path. `rest` is the second path parameter, such as a task id or version. */
   readonly id: string;
   readonly rest: string;
 }
 
-type Way = (asked: Asked) => Reply | Promise<Reply>;
+type RouteHandler = (context: MarathonRouteContext) => Reply | Promise<Reply>;
 
-export const MARATHON_PATHS: Paths<Way> = [
+export const MARATHON_PATHS: RouteTable<RouteHandler> = [
   [
     /^apps$/,
     {
@@ -116,15 +116,15 @@ export const MARATHON_PATHS: Paths<Way> = [
 ];
 
 /** Wraps a route whose path ends in a version. */
-function atVersion(show: (request: ApiRequest, id: string, version: string) => ReturnType<Way>): Way {
+function atVersion(show: (request: ApiRequest, id: string, version: string) => ReturnType<RouteHandler>): RouteHandler {
   return ({ id, request, rest }) => {
     const version = parseVersion(rest);
-    return isRefusal(version) ? version : show(request, id, version);
+    return isErrorReply(version) ? version : show(request, id, version);
   };
 }
 
 /** Dispatches a Marathon request. `path` is relative to `/v2`, percent-decoded, without leading or trailing slashes. */
-export function answerMarathon(asked: Omit<Asked, 'id' | 'rest'>, path: string): Reply | Promise<Reply> {
-  const found = findWay(MARATHON_PATHS, { base: '/v2', method: asked.request.method, path });
-  return isRefusal(found) ? found : found.way({ ...asked, id: absoluteId(found.first), rest: found.second });
+export function handleMarathonRequest(context: Omit<MarathonRouteContext, 'id' | 'rest'>, path: string): Reply | Promise<Reply> {
+  const found = matchRoute(MARATHON_PATHS, { base: '/v2', method: context.request.method, path });
+  return isErrorReply(found) ? found : found.way({ ...context, id: absoluteId(found.first), rest: found.second });
 }

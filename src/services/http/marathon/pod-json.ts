@@ -1,7 +1,7 @@
 /** Pods, their status and their instances as Marathon shows them. Pure. */
 
-import { conditionOf } from '../../core/condition.js';
-import { containerFactsOf, isEnding } from '../../core/containers.js';
+import { marathonConditionOf } from '../../core/condition.js';
+import { containerDetailsOf, isPodTerminating } from '../../core/containers.js';
 import { containerTaskIdOf, parseTaskId } from '../../core/instance-id.js';
 import type { App, Instance, TaskFailure } from '../../core/model.js';
 import type { ServicesView } from '../../core/view.js';
@@ -71,7 +71,7 @@ export function writeKilled({ spec }: App, instance: Instance): object {
       attributes: [],
     },
     state: {
-      condition: conditionOf(instance),
+      condition: marathonConditionOf(instance),
       since: timestamp(phaseSince),
       activeSince: maybeTimestamp(task?.startedAt),
       healthy: isHealthy,
@@ -109,7 +109,7 @@ function writeInstanceStatus(instance: Instance, { spec, version }: App) {
 function stateOf(instance: Instance, { healthChecks }: AppSpec): { status: InstanceState; message?: string } {
   const { isHealthy, isReady, phase, task } = instance;
   if (phase === 'waiting' || phase === 'placed') return { status: 'PENDING' };
-  if (phase === 'stopping' || isEnding(instance)) return { status: 'TERMINAL' };
+  if (phase === 'stopping' || isPodTerminating(instance)) return { status: 'TERMINAL' };
   if (phase === 'unreachable' || phase === 'replaced')
     return { status: 'DEGRADED', message: 'pod instance has become unreachable' };
   // An instance that was ready before a takeover is assumed to be running until a status update arrives.
@@ -122,7 +122,7 @@ function stateOf(instance: Instance, { healthChecks }: AppSpec): { status: Insta
 function writeContainerStatus(instance: Instance, pod: PodSpec, own: PodContainer): object {
   const { ends, id, incarnation, isReady, phaseSince, place } = instance;
   const { endpoints, healthCheck, name, resources } = own;
-  const facts = containerFactsOf(instance, name);
+  const facts = containerDetailsOf(instance, name);
   const end = ends?.find((one) => one.name === name);
   const status = end?.state ?? facts?.state ?? (isReady ? 'TASK_RUNNING' : 'TASK_STAGING');
   const times = timesOf(end?.at ?? facts?.startedAt ?? facts?.stagedAt ?? phaseSince);

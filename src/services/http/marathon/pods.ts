@@ -1,16 +1,16 @@
 /** The `/v2/pods` routes. Pods have no partial updates, and the core treats them as apps. */
 import type { App } from '../../core/model.js';
-import type { Change } from '../../core/protocol.js';
+import type { ServicesChange } from '../../core/protocol.js';
 import type { ServicesView } from '../../core/view.js';
 import { absoluteId, segmentsOf } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { readPod } from '../../spec/read-pod.js';
 import { isSpecErrors } from '../../spec/spec-errors.js';
-import type { ApiRequest, Fields } from '../api-request.js';
+import type { ApiRequest, JsonFields } from '../api-request.js';
 import { listInSlices } from '../in-slices.js';
-import { invalid, isRefusal, json, notAnObject, Refusal, type Reply } from '../reply.js';
+import { invalidFieldReply, isErrorReply, json, notAnObject, ErrorReply, type Reply } from '../reply.js';
 import { findAppOrPod } from './apps.js';
-import { change, deploymentHeader, replyTo } from './change.js';
+import { change, deploymentHeader, replyToChangeResult } from './change.js';
 import { listedTasksOf } from './listed-tasks.js';
 import { writeKilled, writePodStatus, writePodVersion } from './pod-json.js';
 import { instancesToKill } from './tasks.js';
@@ -36,7 +36,7 @@ export async function listPodStatuses(request: ApiRequest): Promise<Reply> {
 export function showPodStatus(request: ApiRequest, id: string): Reply {
   const { view } = request.services;
   const pod = view.apps.get(id);
-  return pod !== undefined && isSeenPod(request, pod) ? json(writePodStatus(view, pod)) : unknownPod(id);
+  return pod !== undefined && isVisiblePod(request, pod) ? json(writePodStatus(view, pod)) : unknownPod(id);
 }
 
 export function listPodVersions(request: ApiRequest, id: string): Reply {
@@ -47,37 +47,37 @@ export function listPodVersions(request: ApiRequest, id: string): Reply {
 export function showPodVersion(request: ApiRequest, id: string, version: string): Reply {
   if (findPod(request, id) === undefined) return unknownPod(id);
   const found = request.services.view.versionsOf(id).find((pod) => pod.version === version);
-  return found !== undefined && isSeenPod(request, found) ? json(writePodVersion(found)) : unknownPod(id, version);
+  return found !== undefined && isVisiblePod(request, found) ? json(writePodVersion(found)) : unknownPod(id, version);
 }
 
 /* ---------------------------------------------------------------- changes */
 
 export async function createPod(request: ApiRequest): Promise<Reply> {
   const fields = await request.readFields();
-  if (isRefusal(fields)) return fields;
+  if (isErrorReply(fields)) return fields;
   const id = absoluteId(String(fields.id));
   const reply = await putPod(request, id, (view) => {
     const spec = specOf(request, fields, undefined);
-    const isTaken = !isRefusal(spec) && view.apps.get(id)?.isDeleting === false;
-    return isTaken ? new Refusal(409, `A pod or an app with id [${id}] already exists.`) : spec;
+    const isTaken = !isErrorReply(spec) && view.apps.get(id)?.isDeleting === false;
+    return isTaken ? new ErrorReply(409, `A pod or an app with id [${id}] already exists.`) : spec;
   });
   if (reply.status !== 200) return reply;
-  tellOfPod(request, 'pod_created_event');
+  publishPodEvent(request, 'pod_created_event');
   return { ...reply, status: 201, headers: { ...reply.headers, Location: request.urlOf(id) } };
 }
 
 /** Replaces a pod, or creates it if it does not exist. */
 export async function updatePod(request: ApiRequest, id: string): Promise<Reply> {
   const fields = await request.readFields();
-  if (isRefusal(fields)) return fields;
+  if (isErrorReply(fields)) return fields;
   if (typeof fields.id === 'string' && absoluteId(fields.id) !== id)
-    return new Refusal(400, `'${id}' does not match definition's id ('${fields.id}')`);
+    return new ErrorReply(400, `'${id}' does not match definition's id ('${fields.id}')`);
   const reply = await putPod(request, id, (view) => {
     const before = view.apps.get(id);
     const existing = before?.isDeleting === false ? before.spec : undefined;
     return specOf(request, fields, existing);
   });
-  if (reply.status === 200) tellOfPod(request, 'pod_updated_event');
+  if (reply.status === 200) publishPodEvent(request, 'pod_updated_event');
   return reply;
 }
 
@@ -91,22 +91,22 @@ export async function deletePod(request: ApiRequest, id: string): Promise<Reply>
     (answer) =>
       answer.type === 'deployed'
         ? { status: 202, headers: { ...deploymentHeader(answer), Location: request.urlOf(`/${answer.deploymentId}`) } }
-        : replyTo(answer),
+        : replyToChangeResult(answer),
   );
-  if (reply.status === 202) tellOfPod(request, 'pod_deleted_event');
+  if (reply.status === 202) publishPodEvent(request, 'pod_deleted_event');
   return reply;
 }
 
 export function killInstance(request: ApiRequest, id: string, instanceId: string): Promise<Reply> {
   return kill(request, id, [instanceId], ([killed]) =>
-    killed === undefined ? new Refusal(404, `Task '${instanceId}' does not exist`) : json(killed),
+    killed === undefined ? new ErrorReply(404, `Task '${instanceId}' does not exist`) : json(killed),
   );
 }
 
 /** Kills the listed instances. Unknown ids are ignored, because another client may have killed them already. */
 export async function killInstances(request: ApiRequest, id: string): Promise<Reply> {
   const read = await request.readJson();
-  if (isRefusal(read)) return read;
+  if (isErrorReply(read)) return read;
   const ids = read.value;
   if (!Array.isArray(ids) || !ids.every((one) => typeof one === 'string')) return notAnObject('an array of ids');
   return kill(request, id, ids, (killed) => json(killed));
@@ -119,7 +119,7 @@ async function kill(
   write: (killed: readonly object[]) => Reply,
 ): Promise<Reply> {
   const bad = ids.find((one) => !INSTANCE_ID.test(one));
-  if (bad !== undefined) return invalid('Object is not valid', '/', `'${bad}' is no id of an instance`);
+  if (bad !== undefined) return invalidFieldReply('Object is not valid', '/', `'${bad}' is no id of an instance`);
   let killed: readonly object[] = [];
   return change(
     request,
@@ -133,21 +133,21 @@ async function kill(
       const instances = instancesToKill(found, wipe);
       return { type: 'kill', instances, scale: false, wipe, force: false };
     },
-    (answer) => (answer.type === 'done' ? write(killed) : replyTo(answer)),
+    (answer) => (answer.type === 'done' ? write(killed) : replyToChangeResult(answer)),
   );
 }
 
 /** Creates or replaces a pod, and responds with the resulting definition. */
-function putPod(request: ApiRequest, id: string, read: (view: ServicesView) => AppSpec | Refusal): Promise<Reply> {
+function putPod(request: ApiRequest, id: string, read: (view: ServicesView) => AppSpec | ErrorReply): Promise<Reply> {
   return change(
     request,
     (view) => {
       const spec = read(view);
-      return isRefusal(spec) ? spec : changeOf(request, view, id, spec);
+      return isErrorReply(spec) ? spec : changeOf(request, view, id, spec);
     },
     (answer) => {
       const pod = request.services.view.apps.get(id);
-      if (answer.type !== 'deployed' || pod?.spec.pod === undefined) return replyTo(answer);
+      if (answer.type !== 'deployed' || pod?.spec.pod === undefined) return replyToChangeResult(answer);
       return json(writePodVersion(pod), { headers: deploymentHeader(answer) });
     },
   );
@@ -155,32 +155,32 @@ function putPod(request: ApiRequest, id: string, read: (view: ServicesView) => A
 
 function specOf(
   { rights, services, warn }: ApiRequest,
-  fields: Fields,
+  fields: JsonFields,
   existing: AppSpec | undefined,
-): AppSpec | Refusal {
+): AppSpec | ErrorReply {
   const [top] = segmentsOf(absoluteId(String(fields.id)));
   const enforceRole = services.view.groups.get(`/${top}`)?.enforceRole;
   const spec = readPod(fields, { existing, enforceRole, defaults: rights.defaults, onWarnings: warn });
-  return isSpecErrors(spec) ? new Refusal(422, spec.message, { details: spec.details }) : spec;
+  return isSpecErrors(spec) ? new ErrorReply(422, spec.message, { details: spec.details }) : spec;
 }
 
-function changeOf(request: ApiRequest, { apps }: ServicesView, id: string, spec: AppSpec | null): Change {
+function changeOf(request: ApiRequest, { apps }: ServicesView, id: string, spec: AppSpec | null): ServicesChange {
   return { type: 'apps', apps: [{ id, spec, basedOn: apps.get(id)?.version ?? null }], force: request.flag('force') };
 }
 
 /* ---------------------------------------------------------------- shared */
 
 /** Publishes the event that names the client of a pod change, which only the HTTP layer knows. */
-function tellOfPod({ exchange, tell }: ApiRequest, type: string): void {
+function publishPodEvent({ exchange, tell }: ApiRequest, type: string): void {
   tell(type, { clientIp: exchange.remoteIp, uri: exchange.path });
 }
 
-function isSeenPod({ rights }: ApiRequest, { spec }: App): boolean {
+function isVisiblePod({ rights }: ApiRequest, { spec }: App): boolean {
   return spec.pod !== undefined && rights.maySee(spec);
 }
 
 function podsOf(request: ApiRequest): readonly App[] {
-  return [...request.services.view.apps.values()].filter((app) => isSeenPod(request, app));
+  return [...request.services.view.apps.values()].filter((app) => isVisiblePod(request, app));
 }
 
 function findPod(request: ApiRequest, id: string): App | undefined {
@@ -188,6 +188,6 @@ function findPod(request: ApiRequest, id: string): App | undefined {
   return found?.spec.pod === undefined ? undefined : found;
 }
 
-function unknownPod(id: string, version?: string): Refusal {
-  return new Refusal(404, `Pod '${id}' does not exist${version === undefined ? '' : ` in version ${version}`}`);
+function unknownPod(id: string, version?: string): ErrorReply {
+  return new ErrorReply(404, `Pod '${id}' does not exist${version === undefined ? '' : ` in version ${version}`}`);
 }

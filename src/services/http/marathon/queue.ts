@@ -1,12 +1,12 @@
 /** `/v2/queue`: apps that are waiting for offers, and why recent offers did not match. */
 import type { App } from '../../core/model.js';
-import type { Reject, UnusedOffer, Wait } from '../../core/view.js';
+import type { OfferRejectionCount, UnusedOffer, LaunchQueueStatus } from '../../core/view.js';
 import type { ApiRequest } from '../api-request.js';
-import { json, Refusal, type Reply } from '../reply.js';
+import { json, ErrorReply, type Reply } from '../reply.js';
 import { appsAndPodsOf } from './app-list.js';
-import { writeVersion } from './app-texts.js';
+import { writeAppVersion } from './app-texts.js';
 import { findAppOrPod } from './apps.js';
-import { change, replyTo } from './change.js';
+import { change, replyToChangeResult } from './change.js';
 import { writeUnusedOffer } from './offer-json.js';
 import { maybeTimestamp, timestamp } from './times.js';
 
@@ -27,19 +27,19 @@ export function resetDelay(request: ApiRequest, id: string): Promise<Reply> {
     (view) => {
       const app = findAppOrPod(request, id);
       if (app === undefined || view.waitOf(id) === undefined)
-        return new Refusal(404, `Application ${id} not found in tasks queue.`);
+        return new ErrorReply(404, `Application ${id} not found in tasks queue.`);
       return { type: 'reset-delay', appId: id };
     },
-    (answer) => (answer.type === 'done' ? { status: 204 } : replyTo(answer)),
+    (answer) => (answer.type === 'done' ? { status: 204 } : replyToChangeResult(answer)),
   );
 }
 
 function write(
   app: App,
-  { count, delayLeftMs, offers, since }: Wait,
+  { count, delayLeftMs, offers, since }: LaunchQueueStatus,
   unused: readonly UnusedOffer[] | undefined,
 ): object {
-  const rejects = offers.rejects.map(({ declined, processed, reason }: Reject) => ({ reason, declined, processed }));
+  const rejects = offers.rejects.map(({ declined, processed, reason }: OfferRejectionCount) => ({ reason, declined, processed }));
   return {
     count,
     delay: { timeLeftSeconds: Math.ceil(delayLeftMs / 1000), overdue: delayLeftMs <= 0 },
@@ -56,6 +56,6 @@ function write(
     // Omit the default role, because strict clients do not know this field.
     ...(app.spec.role === '*' ? {} : { role: app.spec.role }),
     // Strict clients also reject `pod` and require `app`, so a pod is shown as its equivalent app.
-    app: writeVersion(app),
+    app: writeAppVersion(app),
   };
 }

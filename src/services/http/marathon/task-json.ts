@@ -1,6 +1,6 @@
 /** Tasks as Marathon shows them. An instance that waits for an offer has none. Pure. */
 
-import type { HealthResult, Instance, Place, TaskFailure } from '../../core/model.js';
+import type { HealthResult, Instance, InstancePlacement, TaskFailure } from '../../core/model.js';
 import { taskIdOf } from '../../core/model.js';
 import { servicePortsOf } from '../../placement/service-ports.js';
 import type { ListedTask } from './listed-tasks.js';
@@ -64,7 +64,7 @@ export function writeTask({ app: { spec }, instance, place, terminalState }: Lis
   return { ...written, state: terminalState, stagedAt: undefined, version: undefined, ports: [] };
 }
 
-export function writeLocalVolumes(runSpecId: string, place: Place | undefined): readonly object[] {
+export function writeLocalVolumes(runSpecId: string, place: InstancePlacement | undefined): readonly object[] {
   return (place?.volumes ?? []).map(({ containerPath, id: persistenceId }) => ({
     runSpecId,
     containerPath,

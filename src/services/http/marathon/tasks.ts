@@ -6,10 +6,10 @@ import { servicePortsOf } from '../../placement/service-ports.js';
 import { isWithin, taskPrefixOf } from '../../spec/app-id.js';
 import type { ApiRequest } from '../api-request.js';
 import { listInSlices } from '../in-slices.js';
-import { invalid, isRefusal, json, Refusal, type Reply, unknownApp } from '../reply.js';
+import { invalidFieldReply, isErrorReply, json, ErrorReply, type Reply, unknownApp } from '../reply.js';
 import { appsOf } from './app-list.js';
 import { findApp } from './apps.js';
-import { change, replyTo } from './change.js';
+import { change, replyToChangeResult } from './change.js';
 import { hasEverExisted, unknownGroup } from './groups.js';
 import { type ListedTask, listedTasksOf } from './listed-tasks.js';
 import { stateOf, writeTask } from './task-json.js';
@@ -75,7 +75,7 @@ export function killTask(request: ApiRequest, id: string, taskId: string): Promi
       const app = findApp(request, id) ?? appOfTask(request, taskId);
       if (app === undefined) return unknownApp(id);
       const found = listedTasksOf(request.services.view, app).find((candidate) => isTask(candidate, taskId));
-      return found === undefined ? new Refusal(404, `Task '${taskId}' does not exist`) : [found];
+      return found === undefined ? new ErrorReply(404, `Task '${taskId}' does not exist`) : [found];
     },
   );
 }
@@ -83,12 +83,12 @@ export function killTask(request: ApiRequest, id: string, taskId: string): Promi
 /** Kills the listed tasks. Unknown ids are ignored, because another client may have killed them already. */
 export async function killTasks(request: ApiRequest): Promise<Reply> {
   const fields = await request.readFields();
-  if (isRefusal(fields)) return fields;
+  if (isErrorReply(fields)) return fields;
   const ids: unknown = fields.ids;
   if (!Array.isArray(ids) || !ids.every((id) => typeof id === 'string'))
-    return invalid('Invalid JSON', '/ids', 'error.expected.jsarray');
+    return invalidFieldReply('Invalid JSON', '/ids', 'error.expected.jsarray');
   const bad = ids.find((id) => !/^[\w.-]+\.[\w-]+/.test(id));
-  if (bad !== undefined) return new Refusal(400, `Task id '${bad}' is invalid`);
+  if (bad !== undefined) return new ErrorReply(400, `Task id '${bad}' is invalid`);
   const wanted = new Set<string>(ids);
   return kill(
     request,
@@ -104,20 +104,20 @@ export async function killTasks(request: ApiRequest): Promise<Reply> {
 async function kill(
   request: ApiRequest,
   write: (tasks: readonly object[]) => Reply,
-  find: () => readonly ListedTask[] | Refusal,
+  find: () => readonly ListedTask[] | ErrorReply,
 ): Promise<Reply> {
   const [force, scale, wipe] = [request.flag('force'), request.flag('scale'), request.flag('wipe')];
-  if (scale && wipe) return new Refusal(400, 'You cannot use scale and wipe at the same time.');
+  if (scale && wipe) return new ErrorReply(400, 'You cannot use scale and wipe at the same time.');
   let killed: readonly object[] = [];
   return change(
     request,
     () => {
       const found = find();
-      if (isRefusal(found)) return found;
+      if (isErrorReply(found)) return found;
       killed = found.map(writeTask);
       return { type: 'kill', instances: instancesToKill(found, wipe), scale, wipe, force };
     },
-    (answer) => (answer.type === 'done' ? write(killed) : replyTo(answer)),
+    (answer) => (answer.type === 'done' ? write(killed) : replyToChangeResult(answer)),
   );
 }
 

@@ -1,5 +1,5 @@
 /** Times and versions in Marathon's API. */
-import { Refusal } from '../reply.js';
+import { ErrorReply } from '../reply.js';
 
 const ISO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(?::\d\d(?:\.\d{1,9})?)?(?:Z|[+-]\d\d:\d\d)$/;
 
@@ -14,9 +14,9 @@ export function maybeTimestamp(unixMs: number | undefined): string | undefined {
 }
 
 /** Returns the stored form of a version. Clients that parse versions as times send them back with another offset or precision. */
-export function parseVersion(text: string): string | Refusal {
+export function parseVersion(text: string): string | ErrorReply {
   const unixMs = ISO_TIME.test(text) ? Date.parse(text) : Number.NaN;
   return Number.isNaN(unixMs)
-    ? new Refusal(422, `Invalid version '${text}': expected an ISO 8601 time, such as 2026-01-02T10:00:00.000Z`)
+    ? new ErrorReply(422, `Invalid version '${text}': expected an ISO 8601 time, such as 2026-01-02T10:00:00.000Z`)
     : timestamp(unixMs);
 }

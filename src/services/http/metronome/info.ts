@@ -1,10 +1,10 @@
 /** Metronome's `/info` and `/v1/metrics`. */
 import { totalsOf } from '../../jobs/history.js';
-import { isOver } from '../../jobs/run.js';
+import { isRunFinished } from '../../jobs/run.js';
 import type { ApiRequest } from '../api-request.js';
 import { MARATHON_VERSION } from '../marathon/info.js';
 import { dropwizardReply } from '../metrics.js';
-import { json, Refusal, type Reply } from '../reply.js';
+import { json, ErrorReply, type Reply } from '../reply.js';
 
 /** The last release in Metronome's changelog. */
 const METRONOME_VERSION = '0.6.48';
@@ -16,13 +16,13 @@ export function showMetronomeInfo(): Reply {
 /** Counts the runs of the jobs that the caller may see. */
 export function showMetronomeMetrics({ rights, services }: ApiRequest): Reply {
   const whyNot = rights.whyNotReadMetrics();
-  if (whyNot !== undefined) return new Refusal(403, whyNot);
+  if (whyNot !== undefined) return new ErrorReply(403, whyNot);
   let [active, succeeded, failed] = [0, 0, 0];
   for (const { spec } of services.jobs.jobs.values()) {
     if (!rights.maySee(spec.run)) continue;
     const runs = services.jobs.runsOf(spec.id);
     const totals = totalsOf(runs);
-    active += runs.filter((run) => !isOver(run)).length;
+    active += runs.filter((run) => !isRunFinished(run)).length;
     succeeded += totals.succeeded;
     failed += totals.failed;
   }

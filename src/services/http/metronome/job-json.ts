@@ -5,7 +5,7 @@
 import { totalsOf } from '../../jobs/history.js';
 import type { Schedule } from '../../jobs/job-spec.js';
 import type { Job, Run, RunState } from '../../jobs/protocol.js';
-import { isOver } from '../../jobs/run.js';
+import { isRunFinished } from '../../jobs/run.js';
 import { isAmbiguous } from '../../jobs/schedule/cron-dialect.js';
 import { nextDue } from '../../jobs/schedule/next-due.js';
 import { writeMetronomeJob } from '../../spec/write-job.js';
@@ -29,7 +29,7 @@ export function asMetronomeRun(run: Run): Run {
 
 /** Serializes a job with the extra data that `embed` selects. */
 export function writeJobInfo(job: Job, runs: readonly Run[], embed: ReadonlySet<string>, now: number): object {
-  const active = runs.filter((run) => !isOver(run));
+  const active = runs.filter((run) => !isRunFinished(run));
   const history = embed.has('history') || embed.has('historySummary') ? historyOf(runs) : undefined;
   return {
     ...writeMetronomeJob(job.spec),
@@ -78,7 +78,7 @@ function taskStateOf({ isSeen, state }: Run): string {
 }
 
 function historyOf(runs: readonly Run[]): { readonly summary: object; readonly lists: object } {
-  const ended = runs.filter(isOver);
+  const ended = runs.filter(isRunFinished);
   const good = ended.filter(({ state }) => state === 'succeeded');
   const bad = ended.filter(({ state }) => state !== 'succeeded' && state !== 'skipped');
   const totals = totalsOf(ended);

@@ -4,39 +4,39 @@
  */
 import { MesoError } from '../../../base/error.js';
 import { systemClock } from '../../../base/system/clock.js';
-import { isSame } from '../../core/configuration.js';
+import { isDeepEqual } from '../../core/configuration.js';
 import type { JobSpec, Schedule } from '../../jobs/job-spec.js';
-import type { Job, JobAnswer, JobChange, Run } from '../../jobs/protocol.js';
-import { isOver } from '../../jobs/run.js';
+import type { Job, JobChangeResult, JobChange, Run } from '../../jobs/protocol.js';
+import { isRunFinished } from '../../jobs/run.js';
 import { readSchedules } from '../../jobs/schedule/read-schedules.js';
 import { jobWarnings } from '../../spec/job-warnings.js';
 import { withHiddenSettings, withMetronomeDialect } from '../../spec/metronome-job.js';
 import { readJob } from '../../spec/read-job.js';
 import { isSpecErrors, SpecErrors } from '../../spec/spec-errors.js';
 import type { SpecWarning } from '../../spec/warnings.js';
-import { keptOfJob } from '../../spec/write-job.js';
-import type { ApiRequest, Fields } from '../api-request.js';
-import { findWay, type Paths } from '../find-way.js';
+import { preserveJobExtensions } from '../../spec/write-job.js';
+import type { ApiRequest, JsonFields } from '../api-request.js';
+import { matchRoute, type RouteTable } from '../find-way.js';
 import { listInSlices } from '../in-slices.js';
-import { isRefusal, json, Refusal, type Reply } from '../reply.js';
+import { isErrorReply, json, ErrorReply, type Reply } from '../reply.js';
 import { withWarnings } from '../warning-header.js';
 import { showMetronomeMetrics } from './info.js';
 import { asMetronomeRun, writeJobInfo, writeJobRun, writeSchedule, writeSchedules } from './job-json.js';
 
-interface Asked {
+interface RouteContext {
   readonly request: ApiRequest;
   readonly id: string;
   /** The schedule id or run id from the path. */
   readonly part: string;
 }
 
-type Way = (asked: Asked) => Reply | Promise<Reply>;
+type RouteHandler = (context: RouteContext) => Reply | Promise<Reply>;
 
 const NO_EMBED: ReadonlySet<string> = new Set();
 
-export const METRONOME_PATHS: Paths<Way> = [
+export const METRONOME_PATHS: RouteTable<RouteHandler> = [
   [/^v1\/jobs$/, { get: listJobs, post: ({ request }) => createJob(request) }],
-  [/^v1\/jobs\/([^/]+)$/, { get: showJob, put: (asked) => updateJob(asked, false), delete: deleteJob }],
+  [/^v1\/jobs\/([^/]+)$/, { get: showJob, put: (context) => updateJob(context, false), delete: deleteJob }],
   [/^v1\/jobs\/([^/]+)\/schedules$/, { get: listSchedules, post: addSchedule }],
   [/^v1\/jobs\/([^/]+)\/schedules\/([^/]+)$/, { get: showSchedule, put: changeSchedule, delete: removeSchedule }],
   [/^v1\/jobs\/([^/]+)\/runs$/, { get: listRuns, post: startRun }],
@@ -46,21 +46,21 @@ export const METRONOME_PATHS: Paths<Way> = [
   [/^v1\/queue$/, { get: ({ request }) => showQueue(request) }],
   [/^v1\/metrics$/, { get: ({ request }) => showMetronomeMetrics(request) }],
   [/^v0\/scheduled-jobs$/, { post: ({ request }) => createJob(request) }],
-  [/^v0\/scheduled-jobs\/([^/]+)$/, { put: (asked) => updateJob(asked, true) }],
+  [/^v0\/scheduled-jobs\/([^/]+)$/, { put: (context) => updateJob(context, true) }],
 ];
 
 /**
  * Dispatches a Metronome request. `path` starts with the API version and is percent-decoded, without leading or
  * trailing slashes.
  */
-export function answerMetronome(request: ApiRequest, path: string): Reply | Promise<Reply> {
-  const found = findWay(METRONOME_PATHS, { base: '', method: request.method, path });
-  return isRefusal(found) ? found : found.way({ request, id: found.first, part: found.second });
+export function handleMetronomeRequest(request: ApiRequest, path: string): Reply | Promise<Reply> {
+  const found = matchRoute(METRONOME_PATHS, { base: '', method: request.method, path });
+  return isErrorReply(found) ? found : found.way({ request, id: found.first, part: found.second });
 }
 
 /* ---------------------------------------------------------------- jobs */
 
-async function listJobs({ request }: Asked): Promise<Reply> {
+async function listJobs({ request }: RouteContext): Promise<Reply> {
   const { rights, services } = request;
   const { unixMs } = systemClock.now();
   const embed = embedOf(request);
@@ -69,9 +69,9 @@ async function listJobs({ request }: Asked): Promise<Reply> {
   return { status: 200, body: await listInSlices(jobs, write) };
 }
 
-function showJob({ id, request }: Asked): Reply {
+function showJob({ id, request }: RouteContext): Reply {
   const job = findJob(request, id);
-  if (isRefusal(job)) return job;
+  if (isErrorReply(job)) return job;
   const embed = embedOf(request);
   const info = writeJobInfo(job, metronomeRuns(request, id), embed, systemClock.now().unixMs);
   return json(embed.has('activeRuns') ? { activeRuns: [], ...info } : info);
@@ -80,73 +80,73 @@ function showJob({ id, request }: Asked): Reply {
 async function createJob(request: ApiRequest): Promise<Reply> {
   const fields = await request.readFields();
   const spec = metronomeSpecOf(request, fields, {});
-  if (isRefusal(spec)) return spec;
-  return withWarnings(await askFor(request, { type: 'put-job', spec, isNew: true }, 201), jobWarnings(fields, spec));
+  if (isErrorReply(spec)) return spec;
+  return withWarnings(await submitJobChange(request, { type: 'put-job', spec, isNew: true }, 201), jobWarnings(fields, spec));
 }
 
-async function updateJob({ id, request }: Asked, hasSchedules: boolean): Promise<Reply> {
+async function updateJob({ id, request }: RouteContext, hasSchedules: boolean): Promise<Reply> {
   const fields = await request.readFields();
   const before = findJob(request, id);
-  if (isRefusal(before)) return before;
+  if (isErrorReply(before)) return before;
   const spec = metronomeSpecOf(request, fields, { id, before: before.spec });
-  if (isRefusal(spec)) return spec;
+  if (isErrorReply(spec)) return spec;
   const schedules = hasSchedules ? spec.schedules : before.spec.schedules;
   const warnings = jobWarnings(fields, spec);
-  if (spec.schedules.length > 0 && !isSame(spec.schedules, schedules))
+  if (spec.schedules.length > 0 && !isDeepEqual(spec.schedules, schedules))
     warnings.push({ at: ['schedules'], why: `this route does not change schedules. Use /v1/jobs/${id}/schedules` });
-  return withWarnings(await askFor(request, { type: 'put-job', spec: { ...spec, schedules } }), warnings);
+  return withWarnings(await submitJobChange(request, { type: 'put-job', spec: { ...spec, schedules } }), warnings);
 }
 
-function deleteJob({ id, request }: Asked): Reply | Promise<Reply> {
+function deleteJob({ id, request }: RouteContext): Reply | Promise<Reply> {
   const job = findJob(request, id);
-  if (isRefusal(job)) return job;
+  if (isErrorReply(job)) return job;
   const stopsRuns = request.flag('stopCurrentJobRuns');
   const written = json(writeJobInfo(job, [], NO_EMBED, systemClock.now().unixMs));
-  return askFor(request, { type: 'delete-job', jobId: id, stopsRuns }, 200, () => written);
+  return submitJobChange(request, { type: 'delete-job', jobId: id, stopsRuns }, 200, () => written);
 }
 
 /* ---------------------------------------------------------------- schedules */
 
-function listSchedules({ id, request }: Asked): Reply {
+function listSchedules({ id, request }: RouteContext): Reply {
   const job = findJob(request, id);
-  return isRefusal(job) ? job : json(writeSchedules(job, systemClock.now().unixMs));
+  return isErrorReply(job) ? job : json(writeSchedules(job, systemClock.now().unixMs));
 }
 
-function showSchedule({ id, part, request }: Asked): Reply {
+function showSchedule({ id, part, request }: RouteContext): Reply {
   const job = findJob(request, id);
-  return isRefusal(job) ? job : writeOne(job, part);
+  return isErrorReply(job) ? job : writeOne(job, part);
 }
 
-async function addSchedule({ id, request }: Asked): Promise<Reply> {
+async function addSchedule({ id, request }: RouteContext): Promise<Reply> {
   const fields = await request.readFields();
   const job = findJob(request, id);
-  if (isRefusal(job)) return job;
+  if (isErrorReply(job)) return job;
   const schedule = scheduleOf(job, fields);
-  if (isRefusal(schedule)) return schedule;
+  if (isErrorReply(schedule)) return schedule;
   if (job.spec.schedules.some((other) => other.id === schedule.id))
-    return new Refusal(409, `A schedule with id ${schedule.id} already exists`);
+    return new ErrorReply(409, `A schedule with id ${schedule.id} already exists`);
   const reply = await putSchedules(request, job, [...job.spec.schedules, schedule], schedule.id, 201);
   return withWarnings(reply, scheduleWarnings(job, fields, schedule));
 }
 
-async function changeSchedule({ id, part, request }: Asked): Promise<Reply> {
+async function changeSchedule({ id, part, request }: RouteContext): Promise<Reply> {
   const fields = await request.readFields();
   const job = findJob(request, id);
-  if (isRefusal(job)) return job;
+  if (isErrorReply(job)) return job;
   if (!job.spec.schedules.some((other) => other.id === part)) return unknownSchedule(part);
-  const schedule = scheduleOf(job, isRefusal(fields) ? fields : { ...fields, id: part });
-  if (isRefusal(schedule)) return schedule;
+  const schedule = scheduleOf(job, isErrorReply(fields) ? fields : { ...fields, id: part });
+  if (isErrorReply(schedule)) return schedule;
   const schedules = job.spec.schedules.map((other) => (other.id === part ? schedule : other));
   return withWarnings(await putSchedules(request, job, schedules, part, 200), scheduleWarnings(job, fields, schedule));
 }
 
-function removeSchedule({ id, part, request }: Asked): Reply | Promise<Reply> {
+function removeSchedule({ id, part, request }: RouteContext): Reply | Promise<Reply> {
   const job = findJob(request, id);
-  if (isRefusal(job)) return job;
+  if (isErrorReply(job)) return job;
   const schedules = job.spec.schedules.filter((other) => other.id !== part);
   if (schedules.length === job.spec.schedules.length) return unknownSchedule(part);
   const change: JobChange = { type: 'put-job', spec: { ...job.spec, schedules } };
-  return askFor(request, change, 200, () => ({ status: 200 }));
+  return submitJobChange(request, change, 200, () => ({ status: 200 }));
 }
 
 function putSchedules(
@@ -156,26 +156,26 @@ function putSchedules(
   id: string,
   status: number,
 ): Promise<Reply> {
-  return askFor(request, { type: 'put-job', spec: { ...job.spec, schedules } }, status, (answer) =>
+  return submitJobChange(request, { type: 'put-job', spec: { ...job.spec, schedules } }, status, (answer) =>
     answer.type === 'job' ? { ...writeOne(answer.job, id), status } : json({}, { status }),
   );
 }
 
 /** Parses a schedule and validates it as part of its job. */
-function scheduleOf({ spec }: Job, fields: Fields | Refusal): Schedule | Refusal {
-  if (isRefusal(fields)) return fields;
+function scheduleOf({ spec }: Job, fields: JsonFields | ErrorReply): Schedule | ErrorReply {
+  if (isErrorReply(fields)) return fields;
   const sent = { id: spec.id, run: { cmd: 'true' }, schedules: [fields] };
   const job = readJob(withMetronomeDialect(sent));
   const read = isSpecErrors(job)
     ? job
     : readSchedules(withHiddenSettings(job, spec, sent).schedules, systemClock.now().unixMs, spec.schedules);
-  if (!isSpecErrors(read)) return read[0] ?? new Refusal(422, 'Invalid JSON');
+  if (!isSpecErrors(read)) return read[0] ?? new ErrorReply(422, 'Invalid JSON');
   // The request's body is the schedule itself, so its paths do not start with `/schedules(0)`.
   const { details, message } = new SpecErrors(
     read.kind,
     read.faults.map(({ at, why }) => ({ at: at.slice(2), why })),
   );
-  return new Refusal(422, message, { details });
+  return new ErrorReply(422, message, { details });
 }
 
 function scheduleWarnings({ spec }: Job, fields: object, schedule: Schedule): SpecWarning[] {
@@ -188,38 +188,38 @@ function writeOne(job: Job, id: string): Reply {
   return schedule === undefined ? unknownSchedule(id) : json(writeSchedule(job, schedule, systemClock.now().unixMs));
 }
 
-function unknownSchedule(id: string): Refusal {
-  return new Refusal(404, 'Schedule not found', { id });
+function unknownSchedule(id: string): ErrorReply {
+  return new ErrorReply(404, 'Schedule not found', { id });
 }
 
 /* ---------------------------------------------------------------- runs */
 
-function listRuns({ id, request }: Asked): Reply {
+function listRuns({ id, request }: RouteContext): Reply {
   const job = findJob(request, id);
-  if (isRefusal(job)) return job;
+  if (isErrorReply(job)) return job;
   return json(
     metronomeRuns(request, id)
-      .filter((run) => !isOver(run))
+      .filter((run) => !isRunFinished(run))
       .map(writeJobRun),
   );
 }
 
-function showRun({ id, part, request }: Asked): Reply {
+function showRun({ id, part, request }: RouteContext): Reply {
   const job = findJob(request, id);
-  if (isRefusal(job)) return job;
+  if (isErrorReply(job)) return job;
   const run = metronomeRuns(request, id).find((one) => one.id === part);
-  return run === undefined ? new Refusal(404, 'Job Run not found', { jobSpec: id, id: part }) : json(writeJobRun(run));
+  return run === undefined ? new ErrorReply(404, 'Job Run not found', { jobSpec: id, id: part }) : json(writeJobRun(run));
 }
 
-function startRun({ id, request }: Asked): Reply | Promise<Reply> {
+function startRun({ id, request }: RouteContext): Reply | Promise<Reply> {
   const job = findJob(request, id);
-  return isRefusal(job) ? job : askFor(request, { type: 'run-job', jobId: id }, 201);
+  return isErrorReply(job) ? job : submitJobChange(request, { type: 'run-job', jobId: id }, 201);
 }
 
-function stopRun({ id, part, request }: Asked): Reply | Promise<Reply> {
+function stopRun({ id, part, request }: RouteContext): Reply | Promise<Reply> {
   const job = findJob(request, id);
-  if (isRefusal(job)) return job;
-  return askFor(request, { type: 'stop-run', jobId: id, runId: part }, 200, () => showRun({ id, part, request }));
+  if (isErrorReply(job)) return job;
+  return submitJobChange(request, { type: 'stop-run', jobId: id, runId: part }, 200, () => showRun({ id, part, request }));
 }
 
 function showQueue(request: ApiRequest): Reply {
@@ -247,54 +247,54 @@ function metronomeRuns(request: ApiRequest, id: string): readonly Run[] {
   return visibleRuns(request, id).map(asMetronomeRun);
 }
 
-function findJob({ rights, services }: ApiRequest, id: string): Job | Refusal {
+function findJob({ rights, services }: ApiRequest, id: string): Job | ErrorReply {
   const job = services.jobs.jobs.get(id);
-  return job !== undefined && rights.maySee(job.spec.run) ? job : new Refusal(404, 'Job not found', { id });
+  return job !== undefined && rights.maySee(job.spec.run) ? job : new ErrorReply(404, 'Job not found', { id });
 }
 
 /** Returns the complete, validated definition. */
-export function specOf(
+export function jobSpecFromRequest(
   { rights }: ApiRequest,
-  fields: Fields | Refusal,
+  fields: JsonFields | ErrorReply,
   { before, id }: { readonly id?: string; readonly before?: JobSpec | undefined },
-): JobSpec | Refusal {
-  if (isRefusal(fields)) return fields;
+): JobSpec | ErrorReply {
+  if (isErrorReply(fields)) return fields;
   const read = readJob(id === undefined ? fields : { ...fields, id }, rights.defaults, before?.run);
-  if (isSpecErrors(read)) return new Refusal(422, read.message, { details: read.details });
-  return before === undefined ? read : keptOfJob(read, before, fields);
+  if (isSpecErrors(read)) return new ErrorReply(422, read.message, { details: read.details });
+  return before === undefined ? read : preserveJobExtensions(read, before, fields);
 }
 
 function metronomeSpecOf(
   request: ApiRequest,
-  fields: Fields | Refusal,
-  target: Parameters<typeof specOf>[2],
-): JobSpec | Refusal {
-  if (isRefusal(fields)) return fields;
-  const spec = specOf(request, withMetronomeDialect(fields), target);
-  return isRefusal(spec) || target.before === undefined ? spec : withHiddenSettings(spec, target.before, fields);
+  fields: JsonFields | ErrorReply,
+  target: Parameters<typeof jobSpecFromRequest>[2],
+): JobSpec | ErrorReply {
+  if (isErrorReply(fields)) return fields;
+  const spec = jobSpecFromRequest(request, withMetronomeDialect(fields), target);
+  return isErrorReply(spec) || target.before === undefined ? spec : withHiddenSettings(spec, target.before, fields);
 }
 
-export async function askFor(
+export async function submitJobChange(
   request: ApiRequest,
   change: JobChange,
   status = 200,
-  write: (answer: JobAnswer) => Reply = (answer) => writeAnswer(answer, status),
+  write: (answer: JobChangeResult) => Reply = (answer) => writeAnswer(answer, status),
 ): Promise<Reply> {
   const forbidden = request.authorizeJob(change);
   if (forbidden !== undefined) return forbidden;
   try {
     const answer = await request.services.askJobs(change, request.onAccepted);
-    if (answer.type === 'unknown') return new Refusal(404, `${answer.what} not found`);
+    if (answer.type === 'unknown') return new ErrorReply(404, `${answer.what} not found`);
     return answer.type === 'refused'
-      ? new Refusal(answer.status, answer.message, { details: answer.errors?.details })
+      ? new ErrorReply(answer.status, answer.message, { details: answer.errors?.details })
       : write(answer);
   } catch (error) {
     if (!(error instanceof MesoError)) throw error;
-    return new Refusal(503, error.message);
+    return new ErrorReply(503, error.message);
   }
 }
 
-function writeAnswer(answer: JobAnswer, status: number): Reply {
+function writeAnswer(answer: JobChangeResult, status: number): Reply {
   if (answer.type === 'job') return json(writeJobInfo(answer.job, [], NO_EMBED, systemClock.now().unixMs), { status });
   return json(answer.type === 'run' ? writeJobRun(answer.run) : {}, { status });
 }

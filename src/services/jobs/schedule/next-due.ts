@@ -9,7 +9,7 @@ import type { Schedule } from '../job-spec.js';
 import { requiresBothDays } from './cron-dialect.js';
 import { describeInvalidPattern, hasInvalidYear, toCroner } from './cron-syntax.js';
 
-export type When = Pick<Schedule, 'cron' | 'dialect' | 'timezone'>;
+export type CronSchedule = Pick<Schedule, 'cron' | 'dialect' | 'timezone'>;
 
 /** Parsed patterns by zone and text, least recently used first. Each takes about 100 kB, so jobs must not have one each. */
 const patterns = new Map<string, Cron>();
@@ -17,20 +17,20 @@ const patterns = new Map<string, Cron>();
 const MAX_PATTERNS = 16;
 /** Cache of valid time zone names. Validating one costs as much as computing a due time. */
 const zones = new Set<string>();
-const MOST_ZONES = 1_000;
+const MAX_CACHED_ZONES = 1_000;
 const TIMES_WRITTEN_OUT = /^\s*[\d,]+\s+[\d,]+\s/;
 
 /**
  * Returns the first due time after `after` in Unix ms, or undefined if there is none. The schedule must have passed
  * `validateSchedule`.
  */
-export function nextDue(when: When, after: number): number | undefined {
+export function nextDue(when: CronSchedule, after: number): number | undefined {
   return patternOf(when).nextRun(new Date(after))?.getTime();
 }
 
 /** Returns the reason why the schedule is never due after `after`, or undefined if it is valid. */
 export function validateSchedule(
-  when: When,
+  when: CronSchedule,
   after: number,
 ): { readonly key: 'cron' | 'timezone'; readonly message: string } | undefined {
   const { cron, timezone } = when;
@@ -47,7 +47,7 @@ export function validateSchedule(
   }
 }
 
-function patternOf(when: When): Cron {
+function patternOf(when: CronSchedule): Cron {
   const key = `${when.timezone} ${when.dialect} ${when.cron}`;
   const pattern = patterns.get(key) ?? parsePattern(when);
   patterns.delete(key);
@@ -57,7 +57,7 @@ function patternOf(when: When): Cron {
   return pattern;
 }
 
-function parsePattern(when: When): Cron {
+function parsePattern(when: CronSchedule): Cron {
   const { cron, timezone } = when;
   const { mode, pattern } = toCroner(cron);
   const utcOffset = parseUtcOffset(timezone);
@@ -77,6 +77,6 @@ function isTimezone(name: string): boolean {
   } catch {
     return false;
   }
-  if (name.trim() !== '' && zones.size < MOST_ZONES) zones.add(name);
+  if (name.trim() !== '' && zones.size < MAX_CACHED_ZONES) zones.add(name);
   return name.trim() !== '';
 }

@@ -1,7 +1,7 @@
 /** The action menu that the `a` key opens. Each action has a fixed letter and asks for confirmation before it runs. */
 import { padEndTo } from '../../text/width.js';
 import { type Line, span } from './paint.js';
-import type { Action, KeyName } from './screen.js';
+import type { MenuAction, KeyName } from './screen.js';
 
 const NAME_CELLS = 10;
 
@@ -10,7 +10,7 @@ export class ActionMenu {
 
   constructor(
     readonly title: string,
-    private readonly actions: readonly Action[],
+    private readonly actions: readonly MenuAction[],
   ) {}
 
   lines(columns: number): readonly Line[] {
@@ -22,7 +22,7 @@ export class ActionMenu {
   }
 
   /** Handles a key. Returns the chosen action, or undefined if the key chose none. */
-  handleKey(key: KeyName): Action | undefined {
+  handleKey(key: KeyName): MenuAction | undefined {
     if (key === 'down' || key === 'j') this.index = Math.min(this.actions.length - 1, this.index + 1);
     if (key === 'up' || key === 'k') this.index = Math.max(0, this.index - 1);
     return key === 'enter' ? this.actions[this.index] : this.actions.find((action) => action.key === key);

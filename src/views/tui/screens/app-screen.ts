@@ -1,6 +1,6 @@
 /** Detail screen of an app: its status, its instances, and the versions to which it can be rolled back. */
-import type { ServicesNews } from '../../control/services-news.js';
-import { shortInstance } from '../../facts/app-words.js';
+import type { ServicesUpdate } from '../../control/services-news.js';
+import { shortInstanceId } from '../../facts/app-words.js';
 import {
   INSTANCE_FIELDS,
   type ListedApp,
@@ -12,25 +12,25 @@ import {
 import type { AppDetail, InstanceRow } from '../../facts/service-rows.js';
 import { taskIdOf } from './commands.js';
 import type { Line } from './paint.js';
-import { killQuestion } from './questions.js';
+import { confirmKillTasks } from './questions.js';
 import { newestFirst, PROBLEMS_THEN_NEWEST } from './row-list.js';
-import type { Action, Area, Effect, KeyHint, KeyName, ScreenWorld } from './screen.js';
-import { appActions, appQuestion } from './service-actions.js';
-import { type DetailPage, NO_TASK, ServiceDetail } from './service-detail.js';
-import { appFactLines } from './service-facts.js';
-import { APPS } from './service-kinds.js';
-import type { FactContext } from './thing-facts.js';
-import { ToldList } from './told-list.js';
+import type { MenuAction, ScreenArea, ScreenEffect, KeyHint, KeyName, ScreenContext } from './screen.js';
+import { appActions, confirmAppChange } from './service-actions.js';
+import { type DetailPage, NO_TASK_MESSAGE, ServiceDetailScreen } from './service-detail.js';
+import { appSummaryLines } from './service-facts.js';
+import { APP_KIND } from './service-kinds.js';
+import type { SummaryRenderContext } from './thing-facts.js';
+import { ServiceRowList } from './told-list.js';
 
-type Found = AppDetail<ListedApp>;
+type AppDetails = AppDetail<ListedApp>;
 
-export class AppScreen extends ServiceDetail<ListedApp, Found> {
-  private readonly instances = new ToldList<InstanceRow>(this.world, {
+export class AppScreen extends ServiceDetailScreen<ListedApp, AppDetails> {
+  private readonly instances = new ServiceRowList<InstanceRow>(this.world, {
     fields: INSTANCE_FIELDS,
-    nameOf: ({ key }) => shortInstance(key),
+    nameOf: ({ key }) => shortInstanceId(key),
     order: PROBLEMS_THEN_NEWEST,
   });
-  private readonly versions = new ToldList<ListedVersion>(this.world, {
+  private readonly versions = new ServiceRowList<ListedVersion>(this.world, {
     fields: VERSION_FIELDS,
     nameOf: ({ key }) => key,
     order: newestFirst('age'),
@@ -47,24 +47,24 @@ export class AppScreen extends ServiceDetail<ListedApp, Found> {
     { key: 'x', label: 'kill its task; another one starts (asks first)' },
   ];
 
-  constructor(world: ScreenWorld, id: string) {
-    super(world, APPS, id);
+  constructor(world: ScreenContext, id: string) {
+    super(world, APP_KIND, id);
   }
 
-  protected foundIn(news: ServicesNews) {
-    return news.kind === 'app' ? news : undefined;
+  protected detailIn(update: ServicesUpdate) {
+    return update.kind === 'app' ? update : undefined;
   }
 
-  protected fillLists({ rollout, rows, versions }: Found): void {
+  protected fillLists({ rollout, rows, versions }: AppDetails): void {
     this.instances.take({ rows: rows.map((row) => listedInstance(row, rollout !== null)), gone: 'others' });
     this.versions.take({ rows: versions.map(listedVersion), gone: 'others' });
   }
 
-  protected factLines(found: Found, context: FactContext): readonly Line[] {
-    return appFactLines(found, context);
+  protected summaryLines(found: AppDetails, context: SummaryRenderContext): readonly Line[] {
+    return appSummaryLines(found, context);
   }
 
-  protected idLines({ addresses, program, row }: Found): readonly string[] {
+  protected idLines({ addresses, program, row }: AppDetails): readonly string[] {
     const instance = this.showsVersions ? undefined : this.instances.selected?.row;
     return [
       `app        ${row.key}`,
@@ -79,34 +79,34 @@ export class AppScreen extends ServiceDetail<ListedApp, Found> {
     return this.showsVersions ? '' : (this.instances.selected?.row.task ?? '');
   }
 
-  protected actions({ row }: Found): readonly Action[] {
+  protected actions({ row }: AppDetails): readonly MenuAction[] {
     return appActions(row, this.world, { kind: 'open-service', topic: { kind: 'app', id: row.key }, page: 'Versions' });
   }
 
-  protected askToEnd(): readonly Effect[] {
+  protected confirmStop(): readonly ScreenEffect[] {
     const task = this.world.model.tables.tasks.get(this.selectedTask());
-    return task === undefined ? [{ kind: 'say', text: NO_TASK }] : killQuestion([task], this.world);
+    return task === undefined ? [{ kind: 'say', text: NO_TASK_MESSAGE }] : confirmKillTasks([task], this.world);
   }
 
   protected override rowHints(): readonly KeyHint[] {
-    if (this.showsVersions) return this.whyNotChange() === undefined ? [{ key: 'Enter', label: 'bring back' }] : [];
+    if (this.showsVersions) return this.changesDisabledReason() === undefined ? [{ key: 'Enter', label: 'bring back' }] : [];
     return [...super.rowHints(), ...(this.found?.row.failure == null ? [] : [{ key: 'f', label: 'last failure' }])];
   }
 
-  protected override thingKey(key: KeyName, found: Found, area: Area): readonly Effect[] | undefined {
-    if (key === 'f') return [APPS.openLog(found.row, this.world)];
-    if (key === 'enter' && this.showsVersions) return this.ifAllowed(() => [this.askToBringBack(found)]);
-    return super.thingKey(key, found, area);
+  protected override handleActionKey(key: KeyName, found: AppDetails, area: ScreenArea): readonly ScreenEffect[] | undefined {
+    if (key === 'f') return [APP_KIND.openLog(found.row, this.world)];
+    if (key === 'enter' && this.showsVersions) return this.ifAllowed(() => [this.confirmRollback(found)]);
+    return super.handleActionKey(key, found, area);
   }
 
   private get showsVersions(): boolean {
     return this.page.name === 'Versions';
   }
 
-  private askToBringBack({ row, versions: [now] }: Found): Effect {
+  private confirmRollback({ row, versions: [now] }: AppDetails): ScreenEffect {
     const version = this.versions.selected?.key;
     if (version === undefined || now === undefined || version === now.version)
       return { kind: 'say', text: 'That is the version of now: choose an older one.' };
-    return appQuestion(row, { action: 'rollback', version, from: now.version, force: row.isLocked }, this.world);
+    return confirmAppChange(row, { action: 'rollback', version, from: now.version, force: row.isLocked }, this.world);
   }
 }

@@ -5,7 +5,7 @@ import { sh } from '../../../base/text/shell-word.js';
 import type { TableName } from '../../facts/rows.js';
 
 /** The singular CLI noun for each table. */
-export const NOUNS: { readonly [Name in TableName]: string } = {
+export const CLI_NOUNS: { readonly [Name in TableName]: string } = {
   agents: 'agent',
   frameworks: 'framework',
   tasks: 'task',
@@ -19,7 +19,7 @@ export function taskIdOf(key: string): string {
 }
 
 export function listCommand(table: TableName): string {
-  return sh`mesoctl ${NOUNS[table]} list`;
+  return sh`mesoctl ${CLI_NOUNS[table]} list`;
 }
 
 /** Returns the CLI command that shows an entity. Offers and roles have no `show` command, so they use `list`. */
@@ -29,7 +29,7 @@ export function showCommand(table: TableName, key: string): string {
       return sh`mesoctl task show ${taskIdOf(key)}`;
     case 'agents':
     case 'frameworks':
-      return sh`mesoctl ${NOUNS[table]} show ${shortId(key)}`;
+      return sh`mesoctl ${CLI_NOUNS[table]} show ${shortId(key)}`;
     case 'offers':
     case 'roles':
       return listCommand(table);

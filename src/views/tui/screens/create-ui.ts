@@ -3,12 +3,12 @@
  * navigation; screens own their content. It does no I/O: time is passed in, and side effects are returned as commands.
  */
 
-import { shellWord } from '../../../base/text/shell-word.js';
-import type { OneService, ServicesNews, ServicesTopic } from '../../control/services-news.js';
-import type { DetailState, LogState, OutsideWish } from '../../control/wish.js';
+import { shellQuote } from '../../../base/text/shell-word.js';
+import type { AppOrJobRef, ServicesUpdate, ServicesTopic } from '../../control/services-news.js';
+import type { DetailState, LogState, IoCommand } from '../../control/wish.js';
 import type { TableName } from '../../facts/rows.js';
 import { sanitize } from '../../text/width.js';
-import type { Key, Ui, UiOptions, Wish } from '../ui.js';
+import type { Key, Ui, UiOptions, UiCommand } from '../ui.js';
 import { ActionMenu } from './action-menu.js';
 import { AppScreen } from './app-screen.js';
 import { DetailScreen } from './detail-screen.js';
@@ -18,41 +18,41 @@ import { idLines } from './full-ids.js';
 import { helpLines } from './help-text.js';
 import { JobScreen } from './job-screen.js';
 import { LineEditor } from './line-editor.js';
-import { openList } from './lists.js';
-import { type Below, choosingKey, typingKey } from './overlay-keys.js';
-import { GotoPrompt, type Overlay, SortMenu, TextPanel, type TypedName } from './overlays.js';
+import { createListScreen } from './lists.js';
+import { type OverlayContext, handleMenuOverlayKey, handleInputOverlayKey } from './overlay-keys.js';
+import { GotoPrompt, type Overlay, SortMenu, TextPanel, type TypedConfirmation } from './overlays.js';
 import { OverviewScreen } from './overview.js';
 import { paletteOf } from './paint.js';
 import { ProblemsScreen } from './problems.js';
 import {
-  type Area,
-  type Effect,
+  type ScreenArea,
+  type ScreenEffect,
   type KeyName,
-  placeOfScreen,
-  type Question,
+  screenIndex,
+  type ConfirmationPrompt,
   SCREENS,
   type Screen,
   type ScreenName,
-  type ScreenWorld,
-  type Subject,
+  type ScreenContext,
+  type EntityRef,
 } from './screen.js';
-import { ServiceDetail } from './service-detail.js';
-import { APPS, JOBS } from './service-kinds.js';
+import { ServiceDetailScreen } from './service-detail.js';
+import { APP_KIND, JOB_KIND } from './service-kinds.js';
 import { ServicesScreen } from './services-screen.js';
 
 /** Number of lines outside the body: header, tabs, status and key hints. */
 const FRAME_LINES = 4;
 const TOAST_MS = 8000;
 /** Maximum depth of the navigation stack. */
-const MOST_OPENED = 50;
-const NO_PASTE: Effect = { kind: 'say', text: 'A paste is text: press / or : first, then paste.' };
+const MAX_STACK_DEPTH = 50;
+const NO_PASTE: ScreenEffect = { kind: 'say', text: 'A paste is text: press / or : first, then paste.' };
 
 export function createUi(options: UiOptions): Ui {
   return new TopUi(options);
 }
 
 class TopUi implements Ui {
-  private readonly world: ScreenWorld;
+  private readonly world: ScreenContext;
   /** Screens stay cached with their sorted views. Updating a view is cheap; re-sorting 100,000 rows is noticeable. */
   private readonly screens = new Map<ScreenName, Screen>();
   private readonly opened: Screen[] = [];
@@ -76,7 +76,7 @@ class TopUi implements Ui {
       model: options.model,
       theme: options.theme,
       palette: paletteOf(options.theme),
-      whyNotChange: () => this.whyNotChange(),
+      changesDisabledReason: () => this.whyNotChange(),
     };
   }
 
@@ -93,7 +93,7 @@ class TopUi implements Ui {
   frame(nowUnixMs: number): readonly string[] {
     const { model } = this.options;
     if (model.connection.kind === 'live') this.leader = model.cluster.leader;
-    this.ageToast(nowUnixMs);
+    this.expireToast(nowUnixMs);
     const lines = composeFrame({
       screen: this.screen,
       tab: this.tab,
@@ -111,18 +111,18 @@ class TopUi implements Ui {
     return lines;
   }
 
-  begin(screen: ScreenName): readonly OutsideWish[] {
+  begin(screen: ScreenName): readonly IoCommand[] {
     this.tab = screen;
     return this.changeTopic();
   }
 
-  handleKey(key: Key, nowUnixMs: number): readonly Wish[] {
-    return [...this.wishesOf(key, nowUnixMs), ...this.changeTopic()];
+  handleKey(key: Key, nowUnixMs: number): readonly UiCommand[] {
+    return [...this.commandsForKey(key, nowUnixMs), ...this.changeTopic()];
   }
 
-  onServices(news: ServicesNews): void {
+  onServices(update: ServicesUpdate): void {
     this.isChanged = true;
-    this.screen.onServices?.(news);
+    this.screen.onServices?.(update);
   }
 
   onLog(state: LogState): void {
@@ -146,12 +146,12 @@ class TopUi implements Ui {
     if (panel?.subject !== undefined && isSame(panel.subject, { table, key })) panel.answer(lines);
   }
 
-  private wishesOf(key: Key, nowUnixMs: number): readonly Wish[] {
+  private commandsForKey(key: Key, nowUnixMs: number): readonly UiCommand[] {
     this.isChanged = true;
     if (key.kind === 'ctrl' && key.letter === 'c') return [{ kind: 'quit' }];
     if (key.kind === 'ctrl' && key.letter === 'z') return [{ kind: 'suspend' }];
     this.toast = undefined;
-    const typed = this.overlay && typingKey(this.overlay, key, this.below(nowUnixMs));
+    const typed = this.overlay && handleInputOverlayKey(this.overlay, key, this.below(nowUnixMs));
     if (typed !== undefined) return typed.flatMap((effect) => this.carryOut(effect, nowUnixMs));
     if (key.kind === 'text' && key.pasted) return this.overlay === undefined ? this.carryOut(NO_PASTE, nowUnixMs) : [];
     return this.screenKeys(key, nowUnixMs);
@@ -160,13 +160,13 @@ class TopUi implements Ui {
   /**
    * Dispatches keys. Confirmation prompts ignore characters that arrive in a run, which may be an unbracketed paste.
    */
-  private screenKeys(key: Key, nowMs: number): readonly Wish[] {
+  private screenKeys(key: Key, nowMs: number): readonly UiCommand[] {
     const names = namesOf(key);
     const isRun = names.length > 1 || (key.kind === 'text' && key.isInRun === true);
     return names.flatMap((name) => (this.overlay?.kind === 'confirm' && isRun ? [] : this.screenKey(name, nowMs)));
   }
 
-  private changeTopic(): readonly OutsideWish[] {
+  private changeTopic(): readonly IoCommand[] {
     const { topic } = this.screen;
     if (topic === this.topic) return [];
     this.topic = topic;
@@ -192,16 +192,16 @@ class TopUi implements Ui {
 
   private newScreen(name: ScreenName): Screen {
     if (name === 'overview') return new OverviewScreen(this.world);
-    if (name === 'apps') return new ServicesScreen(this.world, APPS);
-    if (name === 'jobs') return new ServicesScreen(this.world, JOBS);
-    return name === 'events' ? new EventsScreen(this.world) : openList(this.world, name);
+    if (name === 'apps') return new ServicesScreen(this.world, APP_KIND);
+    if (name === 'jobs') return new ServicesScreen(this.world, JOB_KIND);
+    return name === 'events' ? new EventsScreen(this.world) : createListScreen(this.world, name);
   }
 
-  private area(nowMs: number): Area {
+  private area(nowMs: number): ScreenArea {
     return { columns: this.columns, rows: Math.max(1, this.rows - FRAME_LINES), nowMs };
   }
 
-  private below(nowMs: number): Below {
+  private below(nowMs: number): OverlayContext {
     const close = () => {
       this.overlay = undefined;
     };
@@ -217,17 +217,17 @@ class TopUi implements Ui {
     return 'Not before the picture is complete.';
   }
 
-  private screenKey(name: KeyName, nowMs: number): readonly Wish[] {
+  private screenKey(name: KeyName, nowMs: number): readonly UiCommand[] {
     if (name === 'q') return [{ kind: 'quit' }];
     const effects =
       this.overlay === undefined
         ? (this.screen.handleKey(name, this.area(nowMs)) ?? this.commonKey(name))
-        : choosingKey(this.overlay, name, this.below(nowMs));
+        : handleMenuOverlayKey(this.overlay, name, this.below(nowMs));
     return effects.flatMap((effect) => this.carryOut(effect, nowMs));
   }
 
   /** Handles the global keys that the current screen did not consume. */
-  private commonKey(name: KeyName): readonly Effect[] {
+  private commonKey(name: KeyName): readonly ScreenEffect[] {
     const screen = SCREENS[Number(name) - 1];
     if (/^\d$/.test(name) && screen !== undefined) return [{ kind: 'go', screen: screen.name }];
     const subject = this.screen.subject();
@@ -273,14 +273,14 @@ class TopUi implements Ui {
   }
 
   private neighbour(step: number): ScreenName {
-    const index = placeOfScreen(this.tab);
+    const index = screenIndex(this.tab);
     return SCREENS[(index + step + SCREENS.length) % SCREENS.length]?.name ?? 'overview';
   }
 
-  private copyCommand(): readonly Effect[] {
+  private copyCommand(): readonly ScreenEffect[] {
     const { contextFlag, masterFlag } = this.options;
-    const master = masterFlag === undefined ? '' : ` --master ${shellWord(masterFlag)}`;
-    const context = contextFlag === undefined ? '' : ` -c ${shellWord(contextFlag)}`;
+    const master = masterFlag === undefined ? '' : ` --master ${shellQuote(masterFlag)}`;
+    const context = contextFlag === undefined ? '' : ` -c ${shellQuote(contextFlag)}`;
     const text = `${this.screen.command()}${master}${context}`;
     return [
       { kind: 'wish', wish: { kind: 'copy', text } },
@@ -293,7 +293,7 @@ class TopUi implements Ui {
     for (const screen of [...this.screens.values(), ...this.opened]) screen.pause(isPaused);
   }
 
-  private refresh(): readonly Effect[] {
+  private refresh(): readonly ScreenEffect[] {
     const { kind } = this.options.model.connection;
     const { topic } = this;
     if (kind === 'live' && topic !== undefined)
@@ -308,7 +308,7 @@ class TopUi implements Ui {
     ];
   }
 
-  private toggleMouse(): readonly Effect[] {
+  private toggleMouse(): readonly ScreenEffect[] {
     this.hasMouse = !this.hasMouse;
     const text = this.hasMouse
       ? 'Mouse reports on; m turns them off.'
@@ -319,7 +319,7 @@ class TopUi implements Ui {
     ];
   }
 
-  private carryOut(effect: Effect, nowMs: number): readonly Wish[] {
+  private carryOut(effect: ScreenEffect, nowMs: number): readonly UiCommand[] {
     switch (effect.kind) {
       case 'wish':
         return [effect.wish];
@@ -367,24 +367,24 @@ class TopUi implements Ui {
     }
   }
 
-  private newTypedName({ typed }: Question): TypedName | undefined {
+  private newTypedName({ typed }: ConfirmationPrompt): TypedConfirmation | undefined {
     const name = this.options.confirmName ?? typed;
     return name === undefined ? undefined : { name, editor: new LineEditor() };
   }
 
-  private openSort(): readonly Wish[] {
+  private openSort(): readonly UiCommand[] {
     const port = this.screen.sortPort?.();
     if (port !== undefined) this.overlay = { kind: 'sort', menu: new SortMenu(port) };
     return [];
   }
 
-  private openFilter(): readonly Wish[] {
+  private openFilter(): readonly UiCommand[] {
     const port = this.screen.filterPort?.();
     if (port !== undefined) this.overlay = { kind: 'filter', editor: new LineEditor(port.filter), port };
     return [];
   }
 
-  private open(subject: Subject, tab: string | undefined): readonly Wish[] {
+  private open(subject: EntityRef, tab: string | undefined): readonly UiCommand[] {
     const before = this.leaveDetail();
     const screen = new DetailScreen(this.world, { subject, tab });
     if (!this.push(screen)) return before;
@@ -392,44 +392,44 @@ class TopUi implements Ui {
   }
 
   /** Opens an app or job detail screen. If one is already on top, only switches its page. */
-  private openService({ id, kind }: OneService, page = ''): readonly Wish[] {
+  private openService({ id, kind }: AppOrJobRef, page = ''): readonly UiCommand[] {
     const top = this.opened.at(-1);
-    const screen = top instanceof ServiceDetail ? top : new (kind === 'app' ? AppScreen : JobScreen)(this.world, id);
-    screen.turnTo(page);
+    const screen = top instanceof ServiceDetailScreen ? top : new (kind === 'app' ? AppScreen : JobScreen)(this.world, id);
+    screen.showPage(page);
     if (screen !== top) this.push(screen);
     return [];
   }
 
   private push(screen: Screen): boolean {
-    if (this.opened.length >= MOST_OPENED) return false;
+    if (this.opened.length >= MAX_STACK_DEPTH) return false;
     if (this.isPaused) screen.pause(true);
     this.opened.push(screen);
     return true;
   }
 
   /** Closes the top detail screen's log tail and list views. They are reopened when the screen is shown again. */
-  private leaveDetail(): readonly Wish[] {
+  private leaveDetail(): readonly UiCommand[] {
     const top = this.opened.at(-1);
     return top === undefined ? [] : top.close();
   }
 
-  private back(): readonly Wish[] {
+  private back(): readonly UiCommand[] {
     const left = this.opened.pop();
     if (left === undefined) return [];
-    const wishes = left.close();
+    const commands = left.close();
     const below = this.opened.at(-1);
-    return below instanceof DetailScreen ? [...wishes, ...below.open()] : wishes;
+    return below instanceof DetailScreen ? [...commands, ...below.open()] : commands;
   }
 
-  private go(name: ScreenName, filter: string | undefined): readonly Wish[] {
-    const wishes = this.leaveDetail();
+  private go(name: ScreenName, filter: string | undefined): readonly UiCommand[] {
+    const commands = this.leaveDetail();
     this.opened.length = 0;
     this.tab = name;
     if (filter !== undefined) this.screen.filterPort?.()?.setFilter(filter);
-    return wishes;
+    return commands;
   }
 
-  private nameOf({ table, key }: Subject): string {
+  private nameOf({ table, key }: EntityRef): string {
     const ids = idLines(this.world.model, { table, key })[table === 'agents' || table === 'frameworks' ? 1 : 0] ?? key;
     return sanitize(ids.replace(/^\S+\s+/, ''));
   }
@@ -439,7 +439,7 @@ class TopUi implements Ui {
     this.toast = { text, isBad, untilMs: undefined };
   }
 
-  private ageToast(nowMs: number): void {
+  private expireToast(nowMs: number): void {
     const { toast } = this;
     if (toast === undefined) return;
     if (toast.untilMs === undefined) this.toast = { ...toast, untilMs: nowMs + TOAST_MS };
@@ -461,6 +461,6 @@ function namesOf(key: Key): readonly KeyName[] {
   }
 }
 
-function isSame(a: Subject, b: Subject): boolean {
+function isSame(a: EntityRef, b: EntityRef): boolean {
   return a.table === b.table && a.key === b.key;
 }

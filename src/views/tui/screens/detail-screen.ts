@@ -9,28 +9,28 @@ import { isTerminal } from '../../../wire/task-state.js';
 import type { DetailState, LogState } from '../../control/wish.js';
 import type { RowOf, TableName } from '../../facts/rows.js';
 import { sanitize } from '../../text/width.js';
-import type { Wish } from '../ui.js';
+import type { UiCommand } from '../ui.js';
 import { logCommand, showCommand } from './commands.js';
-import { pagesLine } from './header.js';
-import { openList } from './lists.js';
+import { pageTabsLine } from './header.js';
+import { createListScreen } from './lists.js';
 import { LogView } from './log-view.js';
-import { type Line, padLine, span, spread } from './paint.js';
-import { killQuestion, teardownQuestion } from './questions.js';
+import { type Line, padLine, span, alignLeftRight } from './paint.js';
+import { confirmKillTasks, confirmTeardown } from './questions.js';
 import type {
-  Area,
+  ScreenArea,
   BodyLine,
-  Effect,
-  FilterPort,
+  ScreenEffect,
+  Filterable,
   KeyHint,
   KeyName,
   Screen,
-  ScreenWorld,
-  SortPort,
-  Subject,
+  ScreenContext,
+  Sortable,
+  EntityRef,
 } from './screen.js';
-import { eventLines, type TaskFacts, taskFactLines, taskResourceLines, taskStatusLines } from './task-facts.js';
+import { eventLines, type TaskDisplayData, taskSummaryLines, taskResourceLines, taskStatusLines } from './task-facts.js';
 import { openShell } from './task-shell.js';
-import { agentFactLines, type FactContext, frameworkFactLines, offerFactLines, roleFactLines } from './thing-facts.js';
+import { agentSummaryLines, type SummaryRenderContext, frameworkSummaryLines, offerSummaryLines, roleSummaryLines } from './thing-facts.js';
 
 export type TabName = 'Facts' | 'Log' | 'Resources' | 'Events' | 'Tasks' | 'Offers';
 
@@ -43,20 +43,20 @@ const TABS: { readonly [Name in TableName]: readonly TabName[] } = {
 };
 
 /** Minimum terminal width at which a task's log is shown next to its summary. */
-const SIDE_BY_SIDE_FROM = 100;
+const SIDE_BY_SIDE_MIN_COLUMNS = 100;
 const LEFT_PART = 0.47;
 /** Minimum number of lines reserved for the log or list below the summary. */
-const LEAST_BELOW = 6;
+const MIN_LIST_ROWS = 6;
 const RULE = '-';
 const SHELL: KeyHint = { key: 'e', label: 'shell' };
 
 export interface DetailOptions {
-  readonly subject: Subject;
+  readonly subject: EntityRef;
   readonly tab?: string | undefined;
 }
 
 export class DetailScreen implements Screen {
-  readonly about: Subject;
+  readonly about: EntityRef;
   private tab: TabName;
   private readonly log = new LogView();
   private readonly lists = new Map<TabName, Screen>();
@@ -68,7 +68,7 @@ export class DetailScreen implements Screen {
   private overflow = 0;
 
   constructor(
-    private readonly world: ScreenWorld,
+    private readonly world: ScreenContext,
     { subject, tab }: DetailOptions,
   ) {
     this.about = subject;
@@ -78,10 +78,10 @@ export class DetailScreen implements Screen {
   }
 
   /** Returns the commands that load this screen's data. Call it whenever the screen becomes visible. */
-  open(): readonly Wish[] {
+  open(): readonly UiCommand[] {
     const { table, key } = this.about;
-    const fetch: Wish = { kind: 'fetch-detail', table, key };
-    return table === 'tasks' ? [fetch, this.followWish()] : [fetch];
+    const fetch: UiCommand = { kind: 'fetch-detail', table, key };
+    return table === 'tasks' ? [fetch, this.followLogCommand()] : [fetch];
   }
 
   onLog(state: LogState): void {
@@ -98,10 +98,10 @@ export class DetailScreen implements Screen {
   }
 
   tabs(): Line {
-    return pagesLine(TABS[this.about.table], this.tab);
+    return pageTabsLine(TABS[this.about.table], this.tab);
   }
 
-  body(area: Area): readonly BodyLine[] {
+  body(area: ScreenArea): readonly BodyLine[] {
     const row = this.row();
     if (row === undefined) return [this.unknownLine()];
     const list = this.tab === 'Facts' ? undefined : this.listOf(this.tab);
@@ -111,7 +111,7 @@ export class DetailScreen implements Screen {
     return this.scrolled(this.tab === 'Events' ? this.eventText(area) : this.resourceText(area), area);
   }
 
-  status(area: Area): Line {
+  status(area: ScreenArea): Line {
     if (this.detail?.kind === 'failed') return [span(`! details: ${sanitize(this.detail.reason)}`, 'bad')];
     const list = this.listOf(this.tab);
     if (list !== undefined) return list.status(area);
@@ -120,7 +120,7 @@ export class DetailScreen implements Screen {
     return [span('find: '), span(needle, 'accent'), span('   & only these lines, or all   n N next, previous')];
   }
 
-  hints(area: Area): readonly KeyHint[] {
+  hints(area: ScreenArea): readonly KeyHint[] {
     const back: KeyHint = { key: 'Esc', label: 'back' };
     const list = this.listOf(this.tab);
     if (list !== undefined) {
@@ -131,7 +131,7 @@ export class DetailScreen implements Screen {
       return [back, { key: 'Tab', label: 'next page' }, { key: 'y', label: 'copy command' }];
     const row = this.row();
     const isLive = row !== undefined && 'task' in row && !isTerminal(row.task.state) && !this.isGone();
-    const mayAct = isLive && this.world.whyNotChange() === undefined;
+    const mayAct = isLive && this.world.changesDisabledReason() === undefined;
     const acts: readonly KeyHint[] = mayAct ? [{ key: 'x', label: 'kill' }, SHELL] : [];
     if (!this.showsLog()) return [back, { key: 'Tab', label: 'next page' }, { key: 'w', label: 'why' }, ...acts];
     return [
@@ -146,7 +146,7 @@ export class DetailScreen implements Screen {
     ];
   }
 
-  handleKey(key: KeyName, area: Area): readonly Effect[] | undefined {
+  handleKey(key: KeyName, area: ScreenArea): readonly ScreenEffect[] | undefined {
     const common = this.commonKey(key);
     if (common !== undefined) return common;
     const list = this.listOf(this.tab);
@@ -155,7 +155,7 @@ export class DetailScreen implements Screen {
     return this.scrollKey(key, area);
   }
 
-  subject(): Subject {
+  subject(): EntityRef {
     return (this.tab === 'Facts' ? undefined : this.listOf(this.tab)?.subject()) ?? this.about;
   }
 
@@ -184,7 +184,7 @@ export class DetailScreen implements Screen {
     ];
   }
 
-  filterPort(): FilterPort | undefined {
+  filterPort(): Filterable | undefined {
     const list = this.listOf(this.tab);
     if (list !== undefined) return list.filterPort?.();
     if (!this.showsLog()) return undefined;
@@ -198,7 +198,7 @@ export class DetailScreen implements Screen {
     };
   }
 
-  sortPort(): SortPort | undefined {
+  sortPort(): Sortable | undefined {
     return this.listOf(this.tab)?.sortPort?.();
   }
 
@@ -206,7 +206,7 @@ export class DetailScreen implements Screen {
     for (const list of this.lists.values()) list.pause(isPaused);
   }
 
-  close(): readonly Wish[] {
+  close(): readonly UiCommand[] {
     for (const list of this.lists.values()) list.close();
     return this.about.table === 'tasks' ? [{ kind: 'stop-log' }] : [];
   }
@@ -235,7 +235,7 @@ export class DetailScreen implements Screen {
     if (shown !== 'Tasks' && shown !== 'Offers') return undefined;
     let list = this.lists.get(shown);
     if (list === undefined) {
-      list = openList(this.world, shown === 'Tasks' ? 'tasks' : 'offers', scopeOf(table, key));
+      list = createListScreen(this.world, shown === 'Tasks' ? 'tasks' : 'offers', scopeOf(table, key));
       this.lists.set(shown, list);
     }
     return list;
@@ -245,34 +245,34 @@ export class DetailScreen implements Screen {
     return this.about.table === 'tasks' && (this.tab === 'Facts' || this.tab === 'Log');
   }
 
-  private facts(area: Area): readonly BodyLine[] {
-    if (this.about.table !== 'tasks') return this.factsAndTasks(area);
-    if (area.columns >= SIDE_BY_SIDE_FROM) return this.sideBySide(area);
-    const facts = this.taskText(area.columns, area.nowMs).slice(0, Math.max(1, area.rows - LEAST_BELOW));
-    return [...facts, ...this.logPane(area.columns, area.rows - facts.length, true)];
+  private facts(area: ScreenArea): readonly BodyLine[] {
+    if (this.about.table !== 'tasks') return this.summaryAndTasks(area);
+    if (area.columns >= SIDE_BY_SIDE_MIN_COLUMNS) return this.sideBySide(area);
+    const details = this.taskText(area.columns, area.nowMs).slice(0, Math.max(1, area.rows - MIN_LIST_ROWS));
+    return [...details, ...this.logPane(area.columns, area.rows - details.length, true)];
   }
 
-  private factsAndTasks(area: Area): readonly BodyLine[] {
+  private summaryAndTasks(area: ScreenArea): readonly BodyLine[] {
     const list = this.listOf('Facts');
-    const text = this.thingFacts(area.columns, area.nowMs);
+    const text = this.entitySummary(area.columns, area.nowMs);
     if (list === undefined) return this.scrolled(text, area);
-    const facts = text.slice(0, Math.max(1, area.rows - LEAST_BELOW));
-    return [...facts, '', ...list.body({ ...area, rows: area.rows - facts.length - 1 })];
+    const details = text.slice(0, Math.max(1, area.rows - MIN_LIST_ROWS));
+    return [...details, '', ...list.body({ ...area, rows: area.rows - details.length - 1 })];
   }
 
-  private sideBySide(area: Area): readonly BodyLine[] {
+  private sideBySide(area: ScreenArea): readonly BodyLine[] {
     const leftWidth = Math.floor(area.columns * LEFT_PART);
     const rightWidth = area.columns - leftWidth - 2;
-    const facts = this.taskFacts(area.nowMs);
+    const details = this.taskDetails(area.nowMs);
     const left: readonly Line[] =
-      facts === undefined
+      details === undefined
         ? []
         : [
-            ...taskFactLines(facts, leftWidth - 1),
+            ...taskSummaryLines(details, leftWidth - 1),
             '',
-            ...taskResourceLines(facts, leftWidth - 1),
+            ...taskResourceLines(details, leftWidth - 1),
             '',
-            ...taskStatusLines(facts),
+            ...taskStatusLines(details),
           ];
     const right = this.logPane(rightWidth, area.rows, false);
     return Array.from({ length: area.rows }, (_, index): Line => {
@@ -288,12 +288,12 @@ export class DetailScreen implements Screen {
     const keys = '/ find  s other stream  W wrap';
     const head: Line = isAlone
       ? [span(`--- ${title} ${RULE.repeat(Math.max(0, columns - title.length - 5))}`, 'secondary')]
-      : spread([span(title, 'secondary')], columns > title.length + keys.length + 2 ? keys : '', columns);
+      : alignLeftRight([span(title, 'secondary')], columns > title.length + keys.length + 2 ? keys : '', columns);
     const footer = this.log.footer();
-    return [head, ...this.log.draw(columns, rows - 2), isAlone ? spread('', footer, columns) : footer];
+    return [head, ...this.log.draw(columns, rows - 2), isAlone ? alignLeftRight('', footer, columns) : footer];
   }
 
-  private taskFacts(nowMs: number): TaskFacts | undefined {
+  private taskDetails(nowMs: number): TaskDisplayData | undefined {
     const row = this.row();
     if (row === undefined || !('task' in row)) return undefined;
     const found = this.detail?.kind === 'found' ? this.detail : undefined;
@@ -308,43 +308,43 @@ export class DetailScreen implements Screen {
   }
 
   private taskText(columns: number, nowMs: number): readonly Line[] {
-    const facts = this.taskFacts(nowMs);
-    return facts === undefined ? [] : taskFactLines(facts, columns);
+    const details = this.taskDetails(nowMs);
+    return details === undefined ? [] : taskSummaryLines(details, columns);
   }
 
-  private thingFacts(width: number, nowMs: number): readonly Line[] {
+  private entitySummary(width: number, nowMs: number): readonly Line[] {
     const row = this.row();
-    const context: FactContext = {
+    const context: SummaryRenderContext = {
       now: this.world.model.masterTime(nowMs),
       unicode: this.world.theme.unicode,
       width,
       isGone: this.isGone(),
     };
     if (row === undefined || 'task' in row) return [];
-    if ('agent' in row) return agentFactLines(row, context);
-    if ('framework' in row) return frameworkFactLines(row, context);
-    return 'role' in row ? roleFactLines(row, context) : offerFactLines(row, context);
+    if ('agent' in row) return agentSummaryLines(row, context);
+    if ('framework' in row) return frameworkSummaryLines(row, context);
+    return 'role' in row ? roleSummaryLines(row, context) : offerSummaryLines(row, context);
   }
 
-  private resourceText(area: Area): readonly Line[] {
-    const facts = this.taskFacts(area.nowMs);
-    return facts === undefined ? [] : taskResourceLines(facts, area.columns);
+  private resourceText(area: ScreenArea): readonly Line[] {
+    const details = this.taskDetails(area.nowMs);
+    return details === undefined ? [] : taskResourceLines(details, area.columns);
   }
 
-  private eventText(area: Area): readonly Line[] {
-    const facts = this.taskFacts(area.nowMs);
-    const statuses = facts === undefined ? [] : taskStatusLines(facts);
+  private eventText(area: ScreenArea): readonly Line[] {
+    const details = this.taskDetails(area.nowMs);
+    const statuses = details === undefined ? [] : taskStatusLines(details);
     const events = eventLines(this.world.model.events, this.about.key);
     return [...statuses, ...(statuses.length === 0 ? [] : ['']), ...events];
   }
 
-  private scrolled(lines: readonly Line[], area: Area): readonly Line[] {
+  private scrolled(lines: readonly Line[], area: ScreenArea): readonly Line[] {
     this.overflow = Math.max(0, lines.length - area.rows);
     this.offset = Math.min(this.offset, this.overflow);
     return lines.slice(this.offset, this.offset + area.rows);
   }
 
-  private commonKey(key: KeyName): readonly Effect[] | undefined {
+  private commonKey(key: KeyName): readonly ScreenEffect[] | undefined {
     switch (key) {
       case 'tab':
       case ']':
@@ -357,9 +357,9 @@ export class DetailScreen implements Screen {
       case 't':
         return this.toPage('Tasks');
       case 'r':
-        return this.open().map((wish): Effect => ({ kind: 'wish', wish }));
+        return this.open().map((wish): ScreenEffect => ({ kind: 'wish', wish }));
       case 'x':
-        return this.askToEnd();
+        return this.confirmTermination();
       case 'e':
         return this.enter();
       default:
@@ -367,32 +367,32 @@ export class DetailScreen implements Screen {
     }
   }
 
-  private turnPage(step: number): readonly Effect[] {
+  private turnPage(step: number): readonly ScreenEffect[] {
     const tabs = TABS[this.about.table];
     const next = tabs[(tabs.indexOf(this.tab) + step + tabs.length) % tabs.length];
     return this.toPage(next ?? 'Facts') ?? [];
   }
 
-  private toPage(tab: TabName): readonly Effect[] | undefined {
+  private toPage(tab: TabName): readonly ScreenEffect[] | undefined {
     if (!TABS[this.about.table].includes(tab)) return undefined;
     this.tab = tab;
     this.offset = 0;
     return [];
   }
 
-  private askToEnd(): readonly Effect[] | undefined {
+  private confirmTermination(): readonly ScreenEffect[] | undefined {
     const row = this.row();
     if (this.listOf(this.tab) !== undefined || row === undefined) return undefined;
-    if ('task' in row) return killQuestion([row], this.world);
-    return 'framework' in row ? teardownQuestion(row, this.isGone(), this.world) : undefined;
+    if ('task' in row) return confirmKillTasks([row], this.world);
+    return 'framework' in row ? confirmTeardown(row, this.isGone(), this.world) : undefined;
   }
 
-  private enter(): readonly Effect[] | undefined {
+  private enter(): readonly ScreenEffect[] | undefined {
     const row = this.row();
     return row !== undefined && 'task' in row ? openShell(row, this.world) : undefined;
   }
 
-  private logKey(key: KeyName): readonly Effect[] | undefined {
+  private logKey(key: KeyName): readonly ScreenEffect[] | undefined {
     if (this.log.handleKey(key)) return [];
     switch (key) {
       case '/':
@@ -404,7 +404,7 @@ export class DetailScreen implements Screen {
       case 's':
         this.file = this.file === 'stdout' ? 'stderr' : 'stdout';
         this.log.clear();
-        return [{ kind: 'wish', wish: this.followWish() }];
+        return [{ kind: 'wish', wish: this.followLogCommand() }];
       case 'o':
         if (this.log.lines.length === 0) return [{ kind: 'say', text: 'There is nothing to save.' }];
         return [{ kind: 'wish', wish: { kind: 'save-log', taskKey: this.about.key, lines: this.log.lines } }];
@@ -413,14 +413,14 @@ export class DetailScreen implements Screen {
     }
   }
 
-  private scrollKey(key: KeyName, area: Area): readonly Effect[] | undefined {
+  private scrollKey(key: KeyName, area: ScreenArea): readonly ScreenEffect[] | undefined {
     const by = SCROLL[key]?.(Math.max(1, area.rows - 1));
     if (by === undefined) return undefined;
     this.offset = Math.max(0, Math.min(this.overflow, this.offset + by));
     return [];
   }
 
-  private followWish(): Wish {
+  private followLogCommand(): UiCommand {
     return { kind: 'follow-log', taskKey: this.about.key, file: this.file };
   }
 }
@@ -458,7 +458,7 @@ function scopeOf(table: TableName, key: string): string {
   }
 }
 
-function crumbsOf({ table, key }: Subject, row: RowOf[TableName] | undefined): readonly string[] {
+function crumbsOf({ table, key }: EntityRef, row: RowOf[TableName] | undefined): readonly string[] {
   if (row === undefined) return [table, shortId(key)];
   if ('task' in row) return [row.frameworkName, row.task.task_id.value];
   if ('agent' in row) return ['agents', row.agent.hostname ?? shortId(key)];

@@ -2,16 +2,16 @@
 
 import { formatCount } from '../../../base/text/format.js';
 import { EVENT_COLUMNS } from '../../facts/event.js';
-import { plainContext } from '../../facts/field.js';
+import { plainRowContext } from '../../facts/field.js';
 import type { EventRow, TableName } from '../../facts/rows.js';
 import type { ClusterModel } from '../../model/cluster-model.js';
 import { ListCursor, type RowSource } from './list-cursor.js';
-import { movement } from './movement.js';
-import { type Line, span, spread } from './paint.js';
-import type { Area, BodyLine, Effect, FilterPort, KeyHint, KeyName, Screen, ScreenWorld, Subject } from './screen.js';
+import { handleMovementKey } from './movement.js';
+import { type Line, span, alignLeftRight } from './paint.js';
+import type { ScreenArea, BodyLine, ScreenEffect, Filterable, KeyHint, KeyName, Screen, ScreenContext, EntityRef } from './screen.js';
 import { TablePainter } from './table-painter.js';
 
-const ROOMY_FROM = 12;
+const SPACER_MIN_ROWS = 12;
 
 const TABLE_OF: { readonly [K in EventRow['kind']]: TableName | undefined } = {
   agent: 'agents',
@@ -22,14 +22,14 @@ const TABLE_OF: { readonly [K in EventRow['kind']]: TableName | undefined } = {
   master: undefined,
 };
 
-export class EventsScreen implements Screen, FilterPort {
+export class EventsScreen implements Screen, Filterable {
   readonly filterError = '';
   private readonly source: EventSource;
   private readonly cursor: ListCursor<EventRow>;
   private readonly painter: TablePainter<EventRow>;
   private height = 1;
 
-  constructor(private readonly world: ScreenWorld) {
+  constructor(private readonly world: ScreenContext) {
     this.source = new EventSource(world.model);
     this.cursor = new ListCursor<EventRow>(this.source);
     this.painter = new TablePainter(EVENT_COLUMNS, world.palette);
@@ -44,16 +44,16 @@ export class EventsScreen implements Screen, FilterPort {
     this.cursor.release();
   }
 
-  filterPort(): FilterPort {
+  filterPort(): Filterable {
     return this;
   }
 
-  body(area: Area): readonly BodyLine[] {
+  body(area: ScreenArea): readonly BodyLine[] {
     this.source.refresh();
-    const before: readonly Line[] = area.rows >= ROOMY_FROM ? [''] : [];
+    const before: readonly Line[] = area.rows >= SPACER_MIN_ROWS ? [''] : [];
     this.height = Math.max(1, area.rows - before.length - 2);
     const page = this.cursor.page(this.height, area.nowMs);
-    const summary = spread(
+    const summary = alignLeftRight(
       `Events ${formatCount(this.source.size)}, newest first`,
       `${page.items.length} shown`,
       area.columns,
@@ -66,14 +66,14 @@ export class EventsScreen implements Screen, FilterPort {
       isMarked: false,
       isGone,
     }));
-    const context = plainContext(this.world.model.masterTime(area.nowMs));
+    const context = plainRowContext(this.world.model.masterTime(area.nowMs));
     return [...before, summary, ...this.painter.paint(rows, area.columns, context).map((painted) => ({ painted }))];
   }
 
   status(): Line {
-    const place =
+    const position =
       this.source.size === 0 ? '' : `   row ${formatCount(this.cursor.index + 1)} of ${formatCount(this.source.size)}`;
-    return ['filter: ', this.filter === '' ? '-' : span(this.filter, 'accent'), place];
+    return ['filter: ', this.filter === '' ? '-' : span(this.filter, 'accent'), position];
   }
 
   hints(): readonly KeyHint[] {
@@ -86,9 +86,9 @@ export class EventsScreen implements Screen, FilterPort {
     ];
   }
 
-  handleKey(key: KeyName, area: Area): readonly Effect[] | undefined {
+  handleKey(key: KeyName, area: ScreenArea): readonly ScreenEffect[] | undefined {
     this.source.refresh();
-    if (movement(this.cursor, key, this.height, area.nowMs)) return [];
+    if (handleMovementKey(this.cursor, key, this.height, area.nowMs)) return [];
     switch (key) {
       case '/':
         return [{ kind: 'edit-filter' }];
@@ -103,7 +103,7 @@ export class EventsScreen implements Screen, FilterPort {
     }
   }
 
-  subject(): Subject | undefined {
+  subject(): EntityRef | undefined {
     const row = this.cursor.selected?.row;
     const table = row === undefined ? undefined : TABLE_OF[row.kind];
     return row === undefined || table === undefined ? undefined : { table, key: row.key };
@@ -126,7 +126,7 @@ export class EventsScreen implements Screen, FilterPort {
     return [];
   }
 
-  private openSelected(area: Area): readonly Effect[] {
+  private openSelected(area: ScreenArea): readonly ScreenEffect[] {
     this.cursor.page(this.height, area.nowMs);
     const subject = this.subject();
     if (subject === undefined) return [{ kind: 'say', text: 'This event is about the master itself.' }];

@@ -1,10 +1,10 @@
 /** Composes a frame from header, body, status and key hints. It has the terminal's exact height and fits its width. */
-import { sanitize, widthOf } from '../../text/width.js';
+import { sanitize, displayWidth } from '../../text/width.js';
 import type { BarColor } from '../ui.js';
-import { breadcrumbLine, type Identity, identityLine, tabsLine, tinyLine } from './header.js';
-import { confirmLines, type Overlay, overlayHints, promptLine, rule } from './overlays.js';
-import { type Line, type Palette, paintBar, paintLine, span, spread } from './paint.js';
-import type { Area, BodyLine, KeyHint, Screen, ScreenName } from './screen.js';
+import { breadcrumbLine, type HeaderState, clusterHeaderLine, tabsLine, oneLineSummary } from './header.js';
+import { confirmLines, type Overlay, overlayHints, promptLine, horizontalRule } from './overlays.js';
+import { type Line, type Palette, paintBar, paintLine, span, alignLeftRight } from './paint.js';
+import type { ScreenArea, BodyLine, KeyHint, Screen, ScreenName } from './screen.js';
 
 /** Minimum terminal size for the full layout. Smaller terminals get a one-line summary. */
 const MIN_COLUMNS = 40;
@@ -22,7 +22,7 @@ export interface FrameOptions {
   readonly tab: ScreenName;
   readonly overlay: Overlay | undefined;
   readonly toast: Toast | undefined;
-  readonly identity: Identity;
+  readonly identity: HeaderState;
   readonly palette: Palette;
   /** Background colour of the header line. Undefined means the default background. */
   readonly barColor: BarColor | undefined;
@@ -34,17 +34,17 @@ export interface FrameOptions {
 export function composeFrame(options: FrameOptions): readonly string[] {
   const { columns, rows, palette, identity, nowMs } = options;
   if (columns < MIN_COLUMNS || rows < MIN_ROWS) {
-    const lines = [onBar(tinyLine(identity, nowMs), options)];
-    return exactly(lines, rows).map((line) => paintBody(line, columns, palette));
+    const lines = [onBar(oneLineSummary(identity, nowMs), options)];
+    return fitHeight(lines, rows).map((line) => paintBody(line, columns, palette));
   }
-  const area: Area = { columns, rows: rows - FRAME_LINES, nowMs };
+  const area: ScreenArea = { columns, rows: rows - FRAME_LINES, nowMs };
   const lines: readonly BodyLine[] = [
     ...headerLines(options),
-    ...exactly(bodyLines(options, area), area.rows),
+    ...fitHeight(bodyLines(options, area), area.rows),
     statusLine(options, area),
     keysLine(options, area),
   ];
-  return exactly(lines, rows).map((line) => paintBody(line, columns, palette));
+  return fitHeight(lines, rows).map((line) => paintBody(line, columns, palette));
 }
 
 const FRAME_LINES = 4;
@@ -52,26 +52,26 @@ const FRAME_LINES = 4;
 function headerLines(options: FrameOptions): readonly BodyLine[] {
   const { screen, tab, identity, columns, nowMs } = options;
   const crumbs = screen.crumbs?.();
-  if (crumbs === undefined) return [onBar(identityLine(identity, columns, nowMs), options), tabsLine(tab, columns)];
+  if (crumbs === undefined) return [onBar(clusterHeaderLine(identity, columns, nowMs), options), tabsLine(tab, columns)];
   const first = breadcrumbLine(identity, crumbs, columns, nowMs);
-  return [onBar(first, options), spread(screen.tabs?.() ?? '', '? help', columns)];
+  return [onBar(first, options), alignLeftRight(screen.tabs?.() ?? '', '? help', columns)];
 }
 
 function onBar(line: Line, { barColor, columns, palette }: FrameOptions): BodyLine {
   return barColor === undefined ? line : { painted: paintBar(line, columns, palette, barColor) };
 }
 
-function bodyLines({ screen, overlay }: FrameOptions, area: Area): readonly BodyLine[] {
+function bodyLines({ screen, overlay }: FrameOptions, area: ScreenArea): readonly BodyLine[] {
   if (overlay?.kind === 'text') return overlay.panel.lines(area);
   const over = overlay === undefined ? [] : overlayLines(overlay, area);
   if (over.length === 0) return screen.body(area);
-  const body = exactly(screen.body(area), area.rows);
+  const body = fitHeight(screen.body(area), area.rows);
   const fitting = over.slice(Math.max(0, over.length - area.rows));
   return [...body.slice(0, area.rows - fitting.length), ...fitting];
 }
 
 /** Renders the overlay lines that cover the bottom of the body. */
-function overlayLines(overlay: Overlay, area: Area): readonly Line[] {
+function overlayLines(overlay: Overlay, area: ScreenArea): readonly Line[] {
   switch (overlay.kind) {
     case 'confirm':
       return confirmLines(overlay.question, overlay.typed, area.columns);
@@ -80,7 +80,7 @@ function overlayLines(overlay: Overlay, area: Area): readonly Line[] {
     case 'goto':
       return overlay.prompt.lines(area.columns);
     case 'actions':
-      return [rule(overlay.menu.title, area.columns), ...overlay.menu.lines(area.columns)];
+      return [horizontalRule(overlay.menu.title, area.columns), ...overlay.menu.lines(area.columns)];
     case 'text':
     case 'input':
     case 'filter':
@@ -90,7 +90,7 @@ function overlayLines(overlay: Overlay, area: Area): readonly Line[] {
   }
 }
 
-function statusLine({ screen, overlay, toast, columns }: FrameOptions, area: Area): Line {
+function statusLine({ screen, overlay, toast, columns }: FrameOptions, area: ScreenArea): Line {
   if (overlay?.kind === 'filter') {
     const { editor, port } = overlay;
     return promptLine('filter: ', editor, port.filterError);
@@ -108,10 +108,10 @@ const LAST_HINTS: readonly KeyHint[] = [
 ];
 
 /** Renders the key hints line. Drops hints that do not fit, but always keeps help and quit. */
-function keysLine({ screen, overlay, columns }: FrameOptions, area: Area): Line {
+function keysLine({ screen, overlay, columns }: FrameOptions, area: ScreenArea): Line {
   if (overlay !== undefined) return ` ${hintText(overlayHints(overlay))}`;
   const hints = [...screen.hints(area)];
-  while (hints.length > 0 && widthOf(hintText([...hints, ...LAST_HINTS])) + 1 > columns) hints.pop();
+  while (hints.length > 0 && displayWidth(hintText([...hints, ...LAST_HINTS])) + 1 > columns) hints.pop();
   return ` ${hintText([...hints, ...LAST_HINTS])}`;
 }
 
@@ -119,7 +119,7 @@ function hintText(hints: readonly KeyHint[]): string {
   return hints.map(({ key, label }) => `${key} ${label}`).join('  ');
 }
 
-function exactly(lines: readonly BodyLine[], count: number): readonly BodyLine[] {
+function fitHeight(lines: readonly BodyLine[], count: number): readonly BodyLine[] {
   const kept = lines.slice(0, count);
   return [...kept, ...Array.from({ length: count - kept.length }, () => '')];
 }

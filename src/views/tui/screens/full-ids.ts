@@ -1,8 +1,8 @@
 /** Content of the `i` panel: the full IDs of an entity and its related entities. */
 import type { ClusterModel } from '../../model/cluster-model.js';
-import type { Subject } from './screen.js';
+import type { EntityRef } from './screen.js';
 
-export function idLines(model: ClusterModel, { table, key }: Subject): readonly string[] {
+export function idLines(model: ClusterModel, { table, key }: EntityRef): readonly string[] {
   const row = model.tables[table].get(key);
   if (row === undefined) return [`id         ${key}`];
   if ('task' in row) {

@@ -7,8 +7,8 @@ import { formatCount, shortId } from '../../../base/text/format.js';
 import type { RowOf, TableName } from '../../facts/rows.js';
 import type { ClusterModel } from '../../model/cluster-model.js';
 import { sanitize } from '../../text/width.js';
-import { NOUNS } from './commands.js';
-import { JOBS_PAGE, SCREENS, type ScreenName, type Subject } from './screen.js';
+import { CLI_NOUNS } from './commands.js';
+import { JOBS_PAGE, SCREENS, type ScreenName, type EntityRef } from './screen.js';
 
 export interface GotoChoice {
   /** The text that tab completion puts into the prompt. */
@@ -17,16 +17,16 @@ export interface GotoChoice {
   readonly note: string;
   readonly target:
     | { readonly kind: 'screen'; readonly screen: ScreenName; readonly filter?: string }
-    | { readonly kind: 'thing'; readonly subject: Subject };
+    | { readonly kind: 'thing'; readonly subject: EntityRef };
   /** Match quality, where 0 is the best. */
   readonly rank: number;
 }
 
-const SHOWN = 8;
+const MAX_CHOICES = 8;
 /** Maximum number of matching rows that are ranked. */
-const LOOKED_AT = 200;
+const MAX_RANKED_ROWS = 200;
 /** Minimum query length for sorting matches by ID. Shorter queries match too many rows for that to help. */
-const SORTED_FROM = 3;
+const MIN_SORTED_QUERY_LENGTH = 3;
 /** The order in which tables are searched if the input names no entity type. */
 const TABLES: readonly TableName[] = ['tasks', 'agents', 'frameworks', 'roles', 'offers'];
 
@@ -35,7 +35,7 @@ export function gotoChoices(model: ClusterModel, text: string): readonly GotoCho
   const [first = '', ...others] = text.trimStart().split(/\s+/);
   const table = tableOf(first);
   if (table !== undefined && /\s/.test(text.trimStart()))
-    return things(model, table, others.join(' '), `${NOUNS[table]} `);
+    return entityChoices(model, table, others.join(' '), `${CLI_NOUNS[table]} `);
   const [, noun, filter] = /^\s*(app|job)s?\s+(\S.*)$/.exec(text) ?? [];
   if (filter !== undefined) {
     const screen = noun === 'app' ? 'apps' : 'jobs';
@@ -43,9 +43,9 @@ export function gotoChoices(model: ClusterModel, text: string): readonly GotoCho
   }
   const screens = screensLike(first);
   if (screens.length > 0 || first === '') return screens;
-  return TABLES.flatMap((name) => things(model, name, text.trim(), ''))
+  return TABLES.flatMap((name) => entityChoices(model, name, text.trim(), ''))
     .sort((a, b) => a.rank - b.rank)
-    .slice(0, SHOWN);
+    .slice(0, MAX_CHOICES);
 }
 
 /** Resolves the input to a single candidate. Returns an error message if there is none or it is ambiguous. */
@@ -57,11 +57,11 @@ export function gotoTarget(model: ClusterModel, text: string): GotoChoice | stri
   const isClear = second === undefined || best.rank < second.rank || best.target.kind === 'screen';
   if (isClear) return best;
   const equal = choices.filter(({ rank }) => rank === best.rank).length;
-  return `${equal === SHOWN ? 'Many' : formatCount(equal)} fit as well: Tab chooses.`;
+  return `${equal === MAX_CHOICES ? 'Many' : formatCount(equal)} fit as well: Tab chooses.`;
 }
 
 function tableOf(word: string): TableName | undefined {
-  return TABLES.find((table) => word !== '' && (NOUNS[table] === word || table === word));
+  return TABLES.find((table) => word !== '' && (CLI_NOUNS[table] === word || table === word));
 }
 
 function screensLike(word: string): readonly GotoChoice[] {
@@ -76,25 +76,25 @@ function screensLike(word: string): readonly GotoChoice[] {
     }));
 }
 
-function things(model: ClusterModel, table: TableName, reference: string, before: string): readonly GotoChoice[] {
+function entityChoices(model: ClusterModel, table: TableName, reference: string, before: string): readonly GotoChoice[] {
   const word = reference.trim().replaceAll('"', '');
   if (word === '') return [];
-  const order = word.length < SORTED_FROM ? undefined : { column: ID_COLUMN[table], descending: false };
+  const order = word.length < MIN_SORTED_QUERY_LENGTH ? undefined : { column: ID_COLUMN[table], descending: false };
   const view = model.tables[table].open({ order, filter: `"${word}"` });
-  const rows: readonly RowOf[TableName][] = view.window(0, LOOKED_AT);
+  const rows: readonly RowOf[TableName][] = view.window(0, MAX_RANKED_ROWS);
   view.close();
   return rows
     .map((row): GotoChoice => {
       const { names, note } = namesOf(row);
       return {
         text: `${before}${names[0] ?? ''}`,
-        note: sanitize(`${NOUNS[table]} ${note}`),
+        note: sanitize(`${CLI_NOUNS[table]} ${note}`),
         target: { kind: 'thing', subject: { table, key: row.key } },
         rank: Math.min(...names.map((name) => rankOf(name.toLowerCase(), word.toLowerCase()))),
       };
     })
     .sort((a, b) => a.rank - b.rank)
-    .slice(0, SHOWN);
+    .slice(0, MAX_CHOICES);
 }
 
 const ID_COLUMN: { readonly [Name in TableName]: string } = {

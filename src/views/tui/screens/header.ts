@@ -1,15 +1,15 @@
 /** Renders the two header lines of every screen: cluster, leader and data freshness, then the tabs. */
 import { formatAge, formatClock, formatCount, formatCounted } from '../../../base/text/format.js';
 import type { ClusterModel } from '../../model/cluster-model.js';
-import { type Line, type Span, span, spread, widthOfLine } from './paint.js';
-import { JOBS_PAGE, placeOfScreen, SCREENS, type ScreenName } from './screen.js';
+import { type Line, type Span, span, alignLeftRight, widthOfLine } from './paint.js';
+import { JOBS_PAGE, screenIndex, SCREENS, type ScreenName } from './screen.js';
 
-const WIDE_FROM = 100;
+const WIDE_MIN_COLUMNS = 100;
 const MS_PER_SECOND = 1000;
 /** Ages below this many seconds are shown with tenths. */
 const TENTHS_BELOW_S = 10;
 
-export interface Identity {
+export interface HeaderState {
   readonly model: ClusterModel;
   readonly masters: string | undefined;
   /** The leader's address when the stream was last live. Empty if it never was. */
@@ -18,19 +18,19 @@ export interface Identity {
 }
 
 /** Renders the first header line: `prod  leader m2  term 14  up 12d      * live 0.4s  14:02:31`. */
-export function identityLine(identity: Identity, columns: number, nowMs: number): Line {
+export function clusterHeaderLine(header: HeaderState, columns: number, nowMs: number): Line {
   const clock = formatClock(nowMs / MS_PER_SECOND);
-  const { connection } = identity.model;
-  if (connection.kind !== 'live') return spread(troubleLine(identity, nowMs), clock, columns);
-  const name = clusterName(identity);
-  const chip = [...pauseMark(identity), ...freshness(identity.model, nowMs), `  ${clock}`];
-  return spread(facts(identity, name, columns - widthOfLine(chip) - 2, nowMs, columns >= WIDE_FROM), chip, columns);
+  const { connection } = header.model;
+  if (connection.kind !== 'live') return alignLeftRight(connectionLine(header, nowMs), clock, columns);
+  const name = clusterName(header);
+  const chip = [...pauseMark(header), ...freshness(header.model, nowMs), `  ${clock}`];
+  return alignLeftRight(clusterDetails(header, name, columns - widthOfLine(chip) - 2, nowMs, columns >= WIDE_MIN_COLUMNS), chip, columns);
 }
 
 /** Renders the first line of a detail screen: `prod > shop > web.11d0      * live 0.2s  14:02:31`. */
-export function breadcrumbLine(identity: Identity, path: readonly string[], columns: number, nowMs: number): Line {
-  const chip = [...pauseMark(identity), ...freshness(identity.model, nowMs), `  ${formatClock(nowMs / MS_PER_SECOND)}`];
-  return spread([span([clusterName(identity), ...path].join(' > '), 'accent')], chip, columns);
+export function breadcrumbLine(header: HeaderState, path: readonly string[], columns: number, nowMs: number): Line {
+  const chip = [...pauseMark(header), ...freshness(header.model, nowMs), `  ${formatClock(nowMs / MS_PER_SECOND)}`];
+  return alignLeftRight([span([clusterName(header), ...path].join(' > '), 'accent')], chip, columns);
 }
 
 /**
@@ -38,22 +38,22 @@ export function breadcrumbLine(identity: Identity, path: readonly string[], colu
  * the last line repeats it. Then all titles but the current one are dropped: `1 2 3 4 [5]Tasks 6 7 8`.
  */
 export function tabsLine(current: ScreenName, columns: number): Line {
-  const gap = columns >= WIDE_FROM ? '  ' : ' ';
+  const gap = columns >= WIDE_MIN_COLUMNS ? '  ' : ' ';
   const tabsWith = (hasTitles: boolean) =>
     SCREENS.flatMap(({ title }, index): Span[] => {
       const before = span(index === 0 ? '' : gap);
-      if (index !== placeOfScreen(current)) return [before, span(hasTitles ? `${index + 1} ${title}` : `${index + 1}`)];
+      if (index !== screenIndex(current)) return [before, span(hasTitles ? `${index + 1} ${title}` : `${index + 1}`)];
       return [before, span(`[${index + 1}]${current === JOBS_PAGE.name ? JOBS_PAGE.title : title}`, 'accent')];
     });
   const whole = tabsWith(true);
   const tabs = widthOfLine(whole) <= columns ? whole : tabsWith(false);
-  return widthOfLine(tabs) + 2 + HELP.length <= columns ? spread(tabs, HELP, columns) : tabs;
+  return widthOfLine(tabs) + 2 + HELP.length <= columns ? alignLeftRight(tabs, HELP, columns) : tabs;
 }
 
 const HELP = '? help';
 
 /** Renders the page tabs of a screen, with the current one in brackets: `[Facts]  Log  Events`. */
-export function pagesLine(names: readonly string[], current: string): Line {
+export function pageTabsLine(names: readonly string[], current: string): Line {
   return names.flatMap((name, index) => [
     span(index === 0 ? '' : '  '),
     name === current ? span(`[${name}]`, 'accent') : span(name),
@@ -61,38 +61,38 @@ export function pagesLine(names: readonly string[], current: string): Line {
 }
 
 /** Renders a one-line cluster summary for terminals too small for the full layout. */
-export function tinyLine(identity: Identity, nowMs: number): Line {
-  const { model } = identity;
+export function oneLineSummary(header: HeaderState, nowMs: number): Line {
+  const { model } = header;
   const { total } = model.problems(0);
   return [
     ...freshness(model, nowMs),
-    ` ${clusterName(identity)} `,
+    ` ${clusterName(header)} `,
     total === 0 ? span('no problems') : span(`! ${formatCounted(total, 'problem')}`, 'bad'),
     `  tasks ${formatCount(model.totals.taskCount)}`,
   ];
 }
 
-export function clusterName({ model, masters }: Pick<Identity, 'model' | 'masters'>): string {
+export function clusterName({ model, masters }: Pick<HeaderState, 'model' | 'masters'>): string {
   return model.cluster.name === '' ? (masters ?? 'mesoctl') : model.cluster.name;
 }
 
-function facts(identity: Identity, name: string, room: number, nowMs: number, isWide: boolean): Line {
-  const { cluster } = identity.model;
+function clusterDetails(header: HeaderState, name: string, maxWidth: number, nowMs: number, isWide: boolean): Line {
+  const { cluster } = header.model;
   const started = cluster.info?.started_at;
-  const pieces: Span[] = [span(name, 'accent')];
+  const spans: Span[] = [span(name, 'accent')];
   const words = [
     // The visibility label comes first, because it qualifies all numbers on the screen.
     ...(cluster.sight === '' ? [] : [cluster.sight]),
     `leader ${isWide ? cluster.leader : hostOnly(cluster.leader)}`,
     `term ${cluster.term}`,
-    ...(started === undefined ? [] : [`up ${formatAge(identity.model.masterTime(nowMs) - started)}`]),
+    ...(started === undefined ? [] : [`up ${formatAge(header.model.masterTime(nowMs) - started)}`]),
     ...(isWide && cluster.info?.version !== undefined ? [`version ${cluster.info.version}`] : []),
   ];
   for (const word of words) {
-    if (widthOfLine(pieces) + 2 + word.length > room) break;
-    pieces.push(span(`  ${word}`));
+    if (widthOfLine(spans) + 2 + word.length > maxWidth) break;
+    spans.push(span(`  ${word}`));
   }
-  return pieces;
+  return spans;
 }
 
 /** Shortens `m2.example.com:5050` to `m2`. An IP address only loses its port. */
@@ -101,7 +101,7 @@ function hostOnly(leader: string): string {
   return /^[\d.]+$|:/.test(host) ? host : (host.split('.')[0] ?? host);
 }
 
-function pauseMark({ isPaused }: Identity): readonly Span[] {
+function pauseMark({ isPaused }: HeaderState): readonly Span[] {
   return isPaused ? [span('~ paused', 'waiting'), span('  ')] : [];
 }
 
@@ -122,15 +122,15 @@ function freshness(model: ClusterModel, nowMs: number): readonly Span[] {
 }
 
 /** Renders the first header line while connecting, syncing or disconnected. */
-function troubleLine(identity: Identity, nowMs: number): Line {
-  const { connection, cluster } = identity.model;
-  const name = span(`${clusterName(identity)}  `, 'accent');
-  const pause = pauseMark(identity);
+function connectionLine(header: HeaderState, nowMs: number): Line {
+  const { connection, cluster } = header.model;
+  const name = span(`${clusterName(header)}  `, 'accent');
+  const pause = pauseMark(header);
   switch (connection.kind) {
     case 'connecting':
-      return [span(`~ connecting to ${identity.masters ?? 'the masters'}`, 'waiting')];
+      return [span(`~ connecting to ${header.masters ?? 'the masters'}`, 'waiting')];
     case 'syncing':
-      return [name, ...pause, span(`~ ${syncText(identity, connection, cluster)}`, 'waiting')];
+      return [name, ...pause, span(`~ ${syncText(header, connection, cluster)}`, 'waiting')];
     case 'stale': {
       const age = formatAge((nowMs - connection.sinceUnixMs) / MS_PER_SECOND);
       const retry = Math.max(0, Math.ceil((connection.retryAtUnixMs - nowMs) / MS_PER_SECOND));
@@ -146,12 +146,12 @@ function troubleLine(identity: Identity, nowMs: number): Line {
 }
 
 function syncText(
-  identity: Identity,
+  header: HeaderState,
   { received, expected }: { readonly received: number; readonly expected: number },
   cluster: ClusterModel['cluster'],
 ): string {
   const count = expected === 0 ? '' : `tasks ${formatCount(Math.min(received, expected))} of ${formatCount(expected)}`;
-  if (identity.earlierLeader !== '' && identity.earlierLeader !== cluster.leader)
+  if (header.earlierLeader !== '' && header.earlierLeader !== cluster.leader)
     return `new leader ${hostOnly(cluster.leader)} (term ${cluster.term}), resyncing  ${count}`.trimEnd();
   return `syncing  ${count}`.trimEnd();
 }

@@ -3,7 +3,7 @@ import { padEndTo } from '../../text/width.js';
 import { type Line, span } from './paint.js';
 import type { KeyHint, Screen } from './screen.js';
 
-const EVERYWHERE: readonly KeyHint[] = [
+const GLOBAL_KEYS: readonly KeyHint[] = [
   { key: '1-8 Tab', label: 'screens' },
   { key: 'j k Up Down', label: 'move; PgUp PgDn, Ctrl-u Ctrl-d by pages' },
   { key: 'g G', label: 'first, last' },
@@ -28,7 +28,7 @@ export function helpLines(screen: Screen): readonly Line[] {
   return [
     ...(own.length === 0 ? [] : ['This screen', ...own.map(keyLine), '']),
     'Everywhere',
-    ...EVERYWHERE.filter(({ key }) => !shown.has(key)).map(keyLine),
+    ...GLOBAL_KEYS.filter(({ key }) => !shown.has(key)).map(keyLine),
     '',
     'Marks',
     [

@@ -1,22 +1,22 @@
 /** Detail screen of a job: its schedule and its runs. */
-import type { ServicesNews } from '../../control/services-news.js';
+import type { ServicesUpdate } from '../../control/services-news.js';
 import { type ListedJob, type ListedRun, RUN_FIELDS } from '../../facts/service-fields.js';
 import type { JobDetail } from '../../facts/service-rows.js';
 import { taskIdOf } from './commands.js';
 import type { Line } from './paint.js';
 import { newestFirst } from './row-list.js';
-import type { Action, Effect, KeyHint, ScreenWorld } from './screen.js';
-import { jobActions, jobQuestion } from './service-actions.js';
-import { type DetailPage, ServiceDetail } from './service-detail.js';
-import { jobFactLines } from './service-facts.js';
-import { JOBS } from './service-kinds.js';
-import type { FactContext } from './thing-facts.js';
-import { ToldList } from './told-list.js';
+import type { MenuAction, ScreenEffect, KeyHint, ScreenContext } from './screen.js';
+import { jobActions, confirmJobChange } from './service-actions.js';
+import { type DetailPage, ServiceDetailScreen } from './service-detail.js';
+import { jobSummaryLines } from './service-facts.js';
+import { JOB_KIND } from './service-kinds.js';
+import type { SummaryRenderContext } from './thing-facts.js';
+import { ServiceRowList } from './told-list.js';
 
-type Found = JobDetail<ListedJob>;
+type JobDetails = JobDetail<ListedJob>;
 
-export class JobScreen extends ServiceDetail<ListedJob, Found> {
-  private readonly runs = new ToldList<ListedRun>(this.world, {
+export class JobScreen extends ServiceDetailScreen<ListedJob, JobDetails> {
+  private readonly runs = new ServiceRowList<ListedRun>(this.world, {
     fields: RUN_FIELDS,
     nameOf: ({ key }) => key,
     order: newestFirst('place'),
@@ -31,23 +31,23 @@ export class JobScreen extends ServiceDetail<ListedJob, Found> {
     { key: 'x', label: 'stop it (asks first)' },
   ];
 
-  constructor(world: ScreenWorld, id: string) {
-    super(world, JOBS, id);
+  constructor(world: ScreenContext, id: string) {
+    super(world, JOB_KIND, id);
   }
 
-  protected foundIn(news: ServicesNews) {
-    return news.kind === 'job' ? news : undefined;
+  protected detailIn(update: ServicesUpdate) {
+    return update.kind === 'job' ? update : undefined;
   }
 
-  protected fillLists({ rows }: Found): void {
+  protected fillLists({ rows }: JobDetails): void {
     this.runs.take({ rows: rows.map((run, place) => ({ ...run, place })), gone: 'others' });
   }
 
-  protected factLines(found: Found, context: FactContext): readonly Line[] {
-    return jobFactLines(found, context);
+  protected summaryLines(found: JobDetails, context: SummaryRenderContext): readonly Line[] {
+    return jobSummaryLines(found, context);
   }
 
-  protected idLines({ program, row }: Found): readonly string[] {
+  protected idLines({ program, row }: JobDetails): readonly string[] {
     const run = this.runs.selected;
     return [
       `job        ${row.key}`,
@@ -61,18 +61,18 @@ export class JobScreen extends ServiceDetail<ListedJob, Found> {
     return this.runs.selected?.row.task ?? '';
   }
 
-  protected actions({ row }: Found): readonly Action[] {
+  protected actions({ row }: JobDetails): readonly MenuAction[] {
     return jobActions(row, this.runs.selected?.row, this.world);
   }
 
-  protected askToEnd({ row }: Found): readonly Effect[] {
+  protected confirmStop({ row }: JobDetails): readonly ScreenEffect[] {
     const run = this.runs.selected?.row;
     if (run?.step !== 'stop') return [{ kind: 'say', text: 'There is nothing to stop: choose a run that lives.' }];
-    return [jobQuestion(row, { action: 'stop', run: run.key }, this.world)];
+    return [confirmJobChange(row, { action: 'stop', run: run.key }, this.world)];
   }
 
   protected override rowHints(): readonly KeyHint[] {
-    const mayStop = this.runs.selected?.row.step === 'stop' && this.whyNotChange() === undefined;
+    const mayStop = this.runs.selected?.row.step === 'stop' && this.changesDisabledReason() === undefined;
     return [...super.rowHints(), ...(mayStop ? [{ key: 'x', label: 'stop' }] : [])];
   }
 }

@@ -4,7 +4,7 @@ import type { Key } from '../ui.js';
 import { type Span, span } from './paint.js';
 
 /** Maximum input length, which guards against large pastes. */
-const MOST_CHARACTERS = 500;
+const MAX_CHARACTERS = 500;
 
 const graphemes = new Intl.Segmenter('en', { granularity: 'grapheme' });
 
@@ -63,7 +63,7 @@ export class LineEditor {
   }
 
   private insert(text: string): true {
-    const added = split(text).slice(0, Math.max(0, MOST_CHARACTERS - this.characters.length));
+    const added = split(text).slice(0, Math.max(0, MAX_CHARACTERS - this.characters.length));
     this.characters.splice(this.at, 0, ...added);
     this.at += added.length;
     return true;

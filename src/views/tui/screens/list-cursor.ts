@@ -17,15 +17,15 @@ export interface RowSource<R> {
   keyOf(row: R): string;
 }
 
-export interface Listed<R> {
+export interface ListItem<R> {
   readonly key: string;
   readonly row: R;
   /** Whether the row has left the list. If so, `row` is its last known state. */
   readonly isGone: boolean;
 }
 
-export interface Page<R> {
-  readonly items: readonly Listed<R>[];
+export interface ListViewport<R> {
+  readonly items: readonly ListItem<R>[];
   /** Index of the selected row in `items`, or -1 if the list is empty. */
   readonly selected: number;
 }
@@ -38,14 +38,14 @@ export class ListCursor<R> {
   /** Line of the anchor on the screen. */
   private line = 0;
   private isAtTop = true;
-  private held: { readonly items: readonly Listed<R>[]; readonly until: number } | undefined;
+  private held: { readonly items: readonly ListItem<R>[]; readonly until: number } | undefined;
   private isPaused = false;
-  private shown: readonly Listed<R>[] = [];
+  private shown: readonly ListItem<R>[] = [];
 
   constructor(public source: RowSource<R>) {}
 
   /** Returns the rows to draw in a viewport of `height` lines. */
-  page(height: number, nowMs: number): Page<R> {
+  page(height: number, nowMs: number): ListViewport<R> {
     if (this.held !== undefined && (nowMs >= this.held.until || this.held.items.length > height)) this.held = undefined;
     const items = this.held === undefined ? this.live(height) : this.refreshed(this.held.items);
     if (this.held === undefined && this.isPaused) this.held = { items, until: Number.POSITIVE_INFINITY };
@@ -56,7 +56,7 @@ export class ListCursor<R> {
   }
 
   /** The row last drawn as selected, which is the target of actions. */
-  get selected(): Listed<R> | undefined {
+  get selected(): ListItem<R> | undefined {
     const key = this.anchor?.key;
     return key === undefined ? this.shown[0] : (this.shown.find((item) => item.key === key) ?? this.shown[0]);
   }
@@ -128,30 +128,30 @@ export class ListCursor<R> {
     this.held = undefined;
   }
 
-  private select(item: Listed<R>, line: number): void {
+  private select(item: ListItem<R>, line: number): void {
     const index = this.source.indexOf(item.key);
     this.anchor = { key: item.key, row: item.row, index: Math.max(0, index) };
     this.line = line;
   }
 
-  private hold(items: readonly Listed<R>[], nowMs: number): void {
+  private hold(items: readonly ListItem<R>[], nowMs: number): void {
     this.held = { items, until: this.isPaused ? Number.POSITIVE_INFINITY : nowMs + HOLD_MS };
     const first = items[0];
     this.isAtTop = first === undefined || this.source.indexOf(first.key) <= 0;
     this.shown = items;
   }
 
-  private refreshed(items: readonly Listed<R>[]): readonly Listed<R>[] {
-    return this.isPaused ? items : items.map((item) => this.seenNow(item));
+  private refreshed(items: readonly ListItem<R>[]): readonly ListItem<R>[] {
+    return this.isPaused ? items : items.map((item) => this.refreshItem(item));
   }
 
-  private seenNow(item: Listed<R>): Listed<R> {
+  private refreshItem(item: ListItem<R>): ListItem<R> {
     const row = this.source.get(item.key);
     if (row === undefined) return item.isGone ? item : { ...item, isGone: true };
     return row === item.row && !item.isGone ? item : { key: item.key, row, isGone: false };
   }
 
-  private live(height: number): readonly Listed<R>[] {
+  private live(height: number): readonly ListItem<R>[] {
     const { source, anchor } = this;
     if (anchor === undefined) return this.listed(source.window(0, height));
     const index = source.indexOf(anchor.key);
@@ -175,28 +175,28 @@ export class ListCursor<R> {
   }
 
   /** Scrolls `items` until the relative index `target` is visible, filling in rows from the current list. */
-  private extended(items: readonly Listed<R>[], target: number, height: number): readonly Listed<R>[] {
+  private extended(items: readonly ListItem<R>[], target: number, height: number): readonly ListItem<R>[] {
     const known = new Set(items.map((item) => item.key));
     const fresh = (rows: readonly R[]) => this.listed(rows).filter((item) => !known.has(item.key));
     if (target >= items.length) {
-      const last = this.placeOf(items.at(-1), items.length - 1);
+      const last = this.indexOfItem(items.at(-1), items.length - 1);
       const more = fresh(this.source.window(last + 1, target - items.length + 1));
       return [...items, ...more].slice(-height);
     }
     if (target < 0) {
-      const first = this.placeOf(items[0], 0);
+      const first = this.indexOfItem(items[0], 0);
       const from = Math.max(0, first + target);
       return [...fresh(this.source.window(from, first - from)), ...items].slice(0, height);
     }
     return items;
   }
 
-  private placeOf(item: Listed<R> | undefined, line: number): number {
+  private indexOfItem(item: ListItem<R> | undefined, line: number): number {
     const index = item === undefined ? -1 : this.source.indexOf(item.key);
     return index >= 0 ? index : Math.max(0, (this.anchor?.index ?? 0) - this.line + line);
   }
 
-  private listed(rows: readonly R[]): readonly Listed<R>[] {
+  private listed(rows: readonly R[]): readonly ListItem<R>[] {
     return rows.map((row) => ({ key: this.source.keyOf(row), row, isGone: false }));
   }
 }

@@ -5,21 +5,21 @@ import { fieldsOf } from '../../facts/index.js';
 import type { FrameworkRow, RowOf, TableName } from '../../facts/rows.js';
 import type { SortedView } from '../../model/cluster-model.js';
 import { listCommand, showCommand } from './commands.js';
-import type { Listed } from './list-cursor.js';
+import type { ListItem } from './list-cursor.js';
 import type { Line } from './paint.js';
-import { type ActionRow, killQuestion, teardownQuestion } from './questions.js';
-import { PROBLEMS_FIRST, PROBLEMS_THEN_NEWEST, REVERSE, ROOMY_FROM, RowList } from './row-list.js';
+import { type ActionRow, confirmKillTasks, confirmTeardown } from './questions.js';
+import { PROBLEMS_FIRST, PROBLEMS_THEN_NEWEST, REVERSE_HINT, SPACER_MIN_ROWS, RowList } from './row-list.js';
 import type {
-  Area,
+  ScreenArea,
   BodyLine,
-  Effect,
-  FilterPort,
+  ScreenEffect,
+  Filterable,
   KeyHint,
   KeyName,
   Screen,
-  ScreenWorld,
-  SortPort,
-  Subject,
+  ScreenContext,
+  Sortable,
+  EntityRef,
 } from './screen.js';
 import { summaryLine, type TableSpec } from './table-specs.js';
 import { openShell } from './task-shell.js';
@@ -30,7 +30,7 @@ export class ListScreen<Name extends TableName> implements Screen {
   private holders: SortedView<FrameworkRow> | undefined;
 
   constructor(
-    private readonly world: ScreenWorld,
+    private readonly world: ScreenContext,
     private readonly spec: TableSpec<Name>,
     /** A fixed filter that restricts the list, for example to one agent's tasks. */
     private readonly scope: string,
@@ -45,10 +45,10 @@ export class ListScreen<Name extends TableName> implements Screen {
     });
   }
 
-  body(area: Area): readonly BodyLine[] {
-    const before = area.rows >= ROOMY_FROM && this.scope === '' ? [''] : [];
-    const words = { summary: (room: number) => this.summary(room), empty: this.emptyText() };
-    return [...before, ...this.list.body({ ...area, rows: area.rows - before.length }, words)];
+  body(area: ScreenArea): readonly BodyLine[] {
+    const before = area.rows >= SPACER_MIN_ROWS && this.scope === '' ? [''] : [];
+    const texts = { summary: (maxWidth: number) => this.summary(maxWidth), empty: this.emptyText() };
+    return [...before, ...this.list.body({ ...area, rows: area.rows - before.length }, texts)];
   }
 
   status(): Line {
@@ -56,15 +56,15 @@ export class ListScreen<Name extends TableName> implements Screen {
   }
 
   hints(): readonly KeyHint[] {
-    const forbidden = this.world.whyNotChange() !== undefined;
+    const forbidden = this.world.changesDisabledReason() !== undefined;
     return this.spec.hints.filter(({ key }) => !forbidden || !ACTING_KEYS.has(key));
   }
 
-  handleKey(key: KeyName, area: Area): readonly Effect[] | undefined {
+  handleKey(key: KeyName, area: ScreenArea): readonly ScreenEffect[] | undefined {
     return this.list.handleKey(key, area.nowMs) ?? this.rowKey(key, this.list.selected);
   }
 
-  subject(): Subject | undefined {
+  subject(): EntityRef | undefined {
     const { selected } = this.list;
     return selected === undefined ? undefined : { table: this.spec.table, key: selected.key };
   }
@@ -77,17 +77,17 @@ export class ListScreen<Name extends TableName> implements Screen {
   help(): readonly KeyHint[] {
     return [
       ...this.spec.hints,
-      REVERSE,
+      REVERSE_HINT,
       ...(this.spec.table === 'tasks' ? [{ key: 'Space', label: 'mark; x then kills all that are marked' }] : []),
       ...(this.spec.table === 'frameworks' ? [{ key: 'x', label: 'tear down (asks first)' }] : []),
     ];
   }
 
-  filterPort(): FilterPort {
+  filterPort(): Filterable {
     return this.list;
   }
 
-  sortPort(): SortPort {
+  sortPort(): Sortable {
     return this.list;
   }
 
@@ -102,13 +102,13 @@ export class ListScreen<Name extends TableName> implements Screen {
     return [];
   }
 
-  private summary(room: number): Line {
+  private summary(maxWidth: number): Line {
     const { model } = this.world;
     if (this.scope !== '') return `${this.spec.title} ${formatCount(this.list.view.size)}`;
     if (model.cluster.info === undefined) return this.spec.title;
     if (this.spec.table === 'offers')
       this.holders ??= model.tables.frameworks.open({ order: { column: 'offers', descending: true } });
-    return summaryLine(this.spec, this.world, room, { rows: this.list.view, holders: this.holders });
+    return summaryLine(this.spec, this.world, maxWidth, { rows: this.list.view, holders: this.holders });
   }
 
   private emptyText(): string {
@@ -117,10 +117,10 @@ export class ListScreen<Name extends TableName> implements Screen {
     return this.scope === '' ? this.spec.empty : 'None.';
   }
 
-  private rowKey(key: KeyName, selected: Listed<RowOf[Name]> | undefined): readonly Effect[] | undefined {
+  private rowKey(key: KeyName, selected: ListItem<RowOf[Name]> | undefined): readonly ScreenEffect[] | undefined {
     if (!ROW_KEYS.has(key)) return undefined;
     if (selected === undefined) return [{ kind: 'say', text: 'There is nothing to do it with.' }];
-    const subject: Subject = { table: this.spec.table, key: selected.key };
+    const subject: EntityRef = { table: this.spec.table, key: selected.key };
     const row = selected.row;
     switch (key) {
       case 'enter':
@@ -143,7 +143,7 @@ export class ListScreen<Name extends TableName> implements Screen {
       case 'space':
         return this.toggleMark(selected);
       case 'x':
-        return this.askToEnd(row, selected);
+        return this.confirmTermination(row, selected);
       case 'e':
         return 'task' in row ? openShell(row, this.world) : undefined;
       default:
@@ -151,20 +151,20 @@ export class ListScreen<Name extends TableName> implements Screen {
     }
   }
 
-  private toggleMark(selected: Listed<RowOf[Name]>): readonly Effect[] | undefined {
+  private toggleMark(selected: ListItem<RowOf[Name]>): readonly ScreenEffect[] | undefined {
     if (this.spec.table !== 'tasks') return undefined;
     if (!this.list.marks.delete(selected.key)) this.list.marks.add(selected.key);
     return [];
   }
 
-  private askToEnd(row: RowOf[TableName], selected: Listed<RowOf[Name]>): readonly Effect[] | undefined {
+  private confirmTermination(row: RowOf[TableName], selected: ListItem<RowOf[Name]>): readonly ScreenEffect[] | undefined {
     if ('task' in row) {
       const rows = this.list.marks.size === 0 ? [row] : this.markedRows();
-      const effects = killQuestion(rows, this.world);
+      const effects = confirmKillTasks(rows, this.world);
       if (effects.some((effect) => effect.kind === 'confirm')) this.list.marks.clear();
       return effects;
     }
-    if ('framework' in row) return teardownQuestion(row, selected.isGone, this.world);
+    if ('framework' in row) return confirmTeardown(row, selected.isGone, this.world);
     return undefined;
   }
 

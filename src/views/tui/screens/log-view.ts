@@ -5,7 +5,7 @@
  */
 import { formatBytes, formatCount } from '../../../base/text/format.js';
 import type { LogState } from '../../control/wish.js';
-import { cutEnd, sanitize, widthOf } from '../../text/width.js';
+import { truncateEnd, sanitize, displayWidth } from '../../text/width.js';
 import { type Line, type Span, span } from './paint.js';
 import type { KeyName } from './screen.js';
 
@@ -93,13 +93,13 @@ export class LogView {
     const { state } = this;
     if (state === undefined) return filled(['(opening)'], height);
     const note = this.isFollowing && state.note !== '' ? [`(${sanitize(state.note)})`] : [];
-    const lines = this.fittingLines();
-    const room = Math.max(0, height - note.length);
+    const lines = this.matchingLines();
+    const maxRows = Math.max(0, height - note.length);
     if (lines.length === 0) return filled([...this.emptyText(state), ...note], height);
     const drawn: Line[] = [];
-    for (let index = this.bottomIndex(lines); index >= 0 && drawn.length < room; index--)
+    for (let index = this.bottomIndex(lines); index >= 0 && drawn.length < maxRows; index--)
       drawn.unshift(...this.drawLine(lines[index]?.text ?? ''));
-    return filled([...drawn.slice(-room), ...note], height);
+    return filled([...drawn.slice(-maxRows), ...note], height);
   }
 
   /** Handles a log navigation key. Returns false if the key is not one. */
@@ -166,7 +166,7 @@ export class LogView {
 
   /** Scrolls by `delta` log lines. Reaching the end resumes following. */
   private scroll(delta: number): true {
-    const lines = this.fittingLines();
+    const lines = this.matchingLines();
     if (lines.length === 0) return true;
     const least = this.firstFullBottom(lines);
     const wanted = Math.max(least, this.bottomIndex(lines) + delta);
@@ -180,7 +180,7 @@ export class LogView {
 
   private toMatch(direction: 1 | -1): true {
     const needle = this.needle.toLowerCase();
-    const lines = this.fittingLines();
+    const lines = this.matchingLines();
     if (needle === '') return true;
     for (let index = this.bottomIndex(lines) + direction; index >= 0 && index < lines.length; index += direction) {
       if (!lines[index]?.text.toLowerCase().includes(needle)) continue;
@@ -192,7 +192,7 @@ export class LogView {
   }
 
   /** Returns the lines that match the filter, with their line numbers. */
-  private fittingLines(): readonly NumberedLine[] {
+  private matchingLines(): readonly NumberedLine[] {
     const { state, fitting } = this;
     if (state === undefined) return [];
     const needle = this.isFiltering ? this.needle.toLowerCase() : '';
@@ -226,9 +226,9 @@ export class LogView {
     const clean = sanitize(
       text.length > MAX_LINE ? `${text.slice(0, MAX_LINE)} (+${formatCount(text.length - MAX_LINE)} more)` : text,
     );
-    if (this.isWrapped) return chunks(clean, this.width).map((chunk) => this.highlighted(chunk));
+    if (this.isWrapped) return splitByWidth(clean, this.width).map((chunk) => this.highlighted(chunk));
     const shifted = this.shift === 0 ? clean : dropCells(clean, this.shift);
-    return [this.highlighted(cutEnd(shifted, this.width))];
+    return [this.highlighted(truncateEnd(shifted, this.width))];
   }
 
   private highlighted(text: string): Line {
@@ -275,13 +275,13 @@ function filled(lines: readonly Line[], height: number): readonly Line[] {
 }
 
 /** Splits text into chunks of at most `width` cells. Always returns at least one chunk. */
-export function chunks(text: string, width: number): readonly string[] {
-  if (widthOf(text) <= width) return [text];
+export function splitByWidth(text: string, width: number): readonly string[] {
+  if (displayWidth(text) <= width) return [text];
   const pieces: string[] = [];
   let piece = '';
   let cells = 0;
   for (const { segment } of graphemes.segment(text)) {
-    const wide = widthOf(segment);
+    const wide = displayWidth(segment);
     if (cells + wide > width && piece !== '') {
       pieces.push(piece);
       piece = '';
@@ -300,7 +300,7 @@ function dropCells(text: string, cells: number): string {
   let index = 0;
   for (const { segment } of graphemes.segment(text)) {
     if (left <= 0) break;
-    left -= widthOf(segment);
+    left -= displayWidth(segment);
     index += segment.length;
   }
   return text.slice(index);

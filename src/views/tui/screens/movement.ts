@@ -3,7 +3,7 @@ import type { ListCursor } from './list-cursor.js';
 import type { KeyName } from './screen.js';
 
 /** Applies a movement key to `cursor`. Returns false if the key is not one. */
-export function movement<R>(cursor: ListCursor<R>, key: KeyName, height: number, nowMs: number): boolean {
+export function handleMovementKey<R>(cursor: ListCursor<R>, key: KeyName, height: number, nowMs: number): boolean {
   const page = Math.max(1, height - 1);
   switch (key) {
     case 'down':

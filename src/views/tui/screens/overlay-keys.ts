@@ -1,56 +1,56 @@
 /** Key handling while an overlay is open. */
-import type { Key, Wish } from '../ui.js';
+import type { Key, UiCommand } from '../ui.js';
 import { gotoTarget } from './goto.js';
-import type { GotoPrompt, Overlay, SortMenu, TypedName } from './overlays.js';
-import type { Area, Effect, KeyName, Screen, ScreenWorld } from './screen.js';
+import type { GotoPrompt, Overlay, SortMenu, TypedConfirmation } from './overlays.js';
+import type { ScreenArea, ScreenEffect, KeyName, Screen, ScreenContext } from './screen.js';
 
-export interface Below {
-  readonly world: ScreenWorld;
+export interface OverlayContext {
+  readonly world: ScreenContext;
   readonly screen: Screen;
-  readonly area: Area;
+  readonly area: ScreenArea;
   /** Closes the overlay. */
   readonly close: () => void;
 }
 
 type OverlayOf<Kind> = Overlay & { readonly kind: Kind };
 
-const LEAVE: ReadonlySet<KeyName> = new Set(['escape', 'backspace', 'h', 'enter', '?']);
-const NO: ReadonlySet<KeyName> = new Set(['n', 'N', 'enter', 'escape', 'backspace']);
+const CLOSE_KEYS: ReadonlySet<KeyName> = new Set(['escape', 'backspace', 'h', 'enter', '?']);
+const DECLINE_KEYS: ReadonlySet<KeyName> = new Set(['n', 'N', 'enter', 'escape', 'backspace']);
 /** Keys that are forwarded to the list while the user edits its filter. */
-const MOVES_THROUGH: ReadonlySet<KeyName> = new Set(['up', 'down', 'page-up', 'page-down']);
+const FORWARDED_KEYS: ReadonlySet<KeyName> = new Set(['up', 'down', 'page-up', 'page-down']);
 
 /** Handles a key for an overlay with a text input. Returns undefined if the overlay has none. */
-export function typingKey(overlay: Overlay, key: Key, below: Below): readonly Effect[] | undefined {
+export function handleInputOverlayKey(overlay: Overlay, key: Key, context: OverlayContext): readonly ScreenEffect[] | undefined {
   switch (overlay.kind) {
     case 'filter':
-      return filterKey(overlay, key, below);
+      return filterKey(overlay, key, context);
     case 'input':
-      return inputKey(overlay, key, below);
+      return inputKey(overlay, key, context);
     case 'goto':
-      return gotoKey(overlay.prompt, key, below);
+      return gotoKey(overlay.prompt, key, context);
     case 'confirm':
-      return overlay.typed && typedNameKey(overlay.question.wishes, overlay.typed, key, below);
+      return overlay.typed && typedNameKey(overlay.question.wishes, overlay.typed, key, context);
     default:
       return undefined;
   }
 }
 
 /** Handles a key for an overlay without a text input: a yes/no prompt, a menu or a text panel. */
-export function choosingKey(overlay: Overlay, name: KeyName, below: Below): readonly Effect[] {
+export function handleMenuOverlayKey(overlay: Overlay, name: KeyName, context: OverlayContext): readonly ScreenEffect[] {
   switch (overlay.kind) {
     case 'confirm':
-      return answer(overlay.question.wishes, name, below);
+      return confirmKey(overlay.question.wishes, name, context);
     case 'sort':
-      sortKey(overlay.menu, name, below);
+      sortKey(overlay.menu, name, context);
       return [];
     case 'actions': {
       const action = overlay.menu.handleKey(name);
-      if (action !== undefined || LEAVE.has(name)) below.close();
+      if (action !== undefined || CLOSE_KEYS.has(name)) context.close();
       return action === undefined ? [] : [action.effect];
     }
     case 'text':
-      if (LEAVE.has(name)) below.close();
-      else overlay.panel.scroll(name, below.area.rows);
+      if (CLOSE_KEYS.has(name)) context.close();
+      else overlay.panel.scroll(name, context.area.rows);
       return [];
     default:
       return [];
@@ -62,40 +62,40 @@ function nameOf(key: Key): KeyName {
 }
 
 /** Handles a key in a type-to-confirm prompt. Enter confirms only if the input matches the required name. */
-function typedNameKey(wishes: readonly Wish[], { editor, name }: TypedName, key: Key, below: Below): readonly Effect[] {
-  if (nameOf(key) === 'enter') return answer(wishes, editor.text.trim() === name ? 'y' : 'n', below);
-  if (nameOf(key) === 'escape') return answer(wishes, 'n', below);
+function typedNameKey(commands: readonly UiCommand[], { editor, name }: TypedConfirmation, key: Key, context: OverlayContext): readonly ScreenEffect[] {
+  if (nameOf(key) === 'enter') return confirmKey(commands, editor.text.trim() === name ? 'y' : 'n', context);
+  if (nameOf(key) === 'escape') return confirmKey(commands, 'n', context);
   editor.handleKey(key);
   return [];
 }
 
-function answer(wishes: readonly Wish[], name: KeyName, { close, world }: Below): readonly Effect[] {
+function confirmKey(commands: readonly UiCommand[], name: KeyName, { close, world }: OverlayContext): readonly ScreenEffect[] {
   const isYes = name === 'y' || name === 'Y';
-  if (!isYes && !NO.has(name)) return [];
+  if (!isYes && !DECLINE_KEYS.has(name)) return [];
   close();
   if (!isYes) return [{ kind: 'say', text: 'Nothing was done.' }];
-  const why = world.whyNotChange();
-  return why === undefined ? wishes.map((wish) => ({ kind: 'wish', wish })) : [{ kind: 'say', text: why, isBad: true }];
+  const why = world.changesDisabledReason();
+  return why === undefined ? commands.map((wish) => ({ kind: 'wish', wish })) : [{ kind: 'say', text: why, isBad: true }];
 }
 
-function sortKey(menu: SortMenu, name: KeyName, { close }: Below): void {
+function sortKey(menu: SortMenu, name: KeyName, { close }: OverlayContext): void {
   if (name === 'down' || name === 'j') menu.move(1);
   if (name === 'up' || name === 'k') menu.move(-1);
   if (name === 'enter') menu.choose();
-  if (LEAVE.has(name) || name === 's') close();
+  if (CLOSE_KEYS.has(name) || name === 's') close();
 }
 
-function filterKey({ editor, port }: OverlayOf<'filter'>, key: Key, { area, close, screen }: Below): readonly Effect[] {
+function filterKey({ editor, port }: OverlayOf<'filter'>, key: Key, { area, close, screen }: OverlayContext): readonly ScreenEffect[] {
   const name = nameOf(key);
   const before = editor.text;
   if (name === 'escape') port.setFilter('');
   if (name === 'enter' || name === 'escape') close();
-  else if (MOVES_THROUGH.has(name)) screen.handleKey(name, area);
+  else if (FORWARDED_KEYS.has(name)) screen.handleKey(name, area);
   else if (editor.handleKey(key) && editor.text !== before) port.setFilter(editor.text);
   return [];
 }
 
-function inputKey(overlay: OverlayOf<'input'>, key: Key, { close }: Below): readonly Effect[] {
+function inputKey(overlay: OverlayOf<'input'>, key: Key, { close }: OverlayContext): readonly ScreenEffect[] {
   if (nameOf(key) === 'escape') close();
   if (overlay.editor.handleKey(key)) overlay.error = '';
   if (nameOf(key) !== 'enter') return [];
@@ -108,18 +108,18 @@ function inputKey(overlay: OverlayOf<'input'>, key: Key, { close }: Below): read
   return [read];
 }
 
-function gotoKey(prompt: GotoPrompt, key: Key, below: Below): readonly Effect[] {
+function gotoKey(prompt: GotoPrompt, key: Key, context: OverlayContext): readonly ScreenEffect[] {
   const name = nameOf(key);
   const before = prompt.editor.text;
-  if (name === 'enter') return gotoEnter(prompt, below);
-  if (name === 'escape') below.close();
+  if (name === 'enter') return gotoEnter(prompt, context);
+  if (name === 'escape') context.close();
   else if (name === 'tab' || name === 'down') prompt.complete(1);
   else if (name === 'shift-tab' || name === 'up') prompt.complete(-1);
   else if (prompt.editor.handleKey(key) && prompt.editor.text !== before) prompt.edited();
   return [];
 }
 
-function gotoEnter(prompt: GotoPrompt, { close, world }: Below): readonly Effect[] {
+function gotoEnter(prompt: GotoPrompt, { close, world }: OverlayContext): readonly ScreenEffect[] {
   const choice = prompt.choice ?? gotoTarget(world.model, prompt.editor.text);
   if (typeof choice === 'string') {
     prompt.error = choice;

@@ -3,42 +3,42 @@
  * except quit and suspend. It is drawn as a horizontal rule and plain lines, with key hints in the last line.
  */
 import type { Field } from '../../facts/field.js';
-import type { Order } from '../../model/cluster-model.js';
-import { padEndTo, sanitize, widthOf } from '../../text/width.js';
+import type { SortOrder } from '../../model/cluster-model.js';
+import { padEndTo, sanitize, displayWidth } from '../../text/width.js';
 import type { ActionMenu } from './action-menu.js';
 import { type GotoChoice, gotoChoices } from './goto.js';
 import { LineEditor } from './line-editor.js';
 import { type Line, type Span, span } from './paint.js';
-import type { Area, FilterPort, Input, KeyHint, KeyName, Question, ScreenWorld, SortPort, Subject } from './screen.js';
-import { indented, wrapWords } from './wrap.js';
+import type { ScreenArea, Filterable, InputPrompt, KeyHint, KeyName, ConfirmationPrompt, ScreenContext, Sortable, EntityRef } from './screen.js';
+import { wrapIndented, wrapWords } from './wrap.js';
 
 export type Overlay =
-  | { readonly kind: 'confirm'; readonly question: Question; readonly typed: TypedName | undefined }
+  | { readonly kind: 'confirm'; readonly question: ConfirmationPrompt; readonly typed: TypedConfirmation | undefined }
   | { readonly kind: 'sort'; readonly menu: SortMenu }
   | { readonly kind: 'actions'; readonly menu: ActionMenu }
-  | { readonly kind: 'input'; readonly editor: LineEditor; readonly input: Input; error: string }
+  | { readonly kind: 'input'; readonly editor: LineEditor; readonly input: InputPrompt; error: string }
   | { readonly kind: 'text'; readonly panel: TextPanel }
-  | { readonly kind: 'filter'; readonly editor: LineEditor; readonly port: FilterPort }
+  | { readonly kind: 'filter'; readonly editor: LineEditor; readonly port: Filterable }
   | { readonly kind: 'goto'; readonly prompt: GotoPrompt };
 
 /** State of a type-to-confirm prompt: the name that the user must enter instead of `y`, and the input so far. */
-export interface TypedName {
+export interface TypedConfirmation {
   readonly name: string;
   readonly editor: LineEditor;
 }
 
-export function rule(title: string, columns: number): Line {
+export function horizontalRule(title: string, columns: number): Line {
   const shown = title === '' ? '' : `${title} `;
-  return [span(`--- ${shown}`, 'accent'), span('-'.repeat(Math.max(0, columns - widthOf(shown) - 4)), 'secondary')];
+  return [span(`--- ${shown}`, 'accent'), span('-'.repeat(Math.max(0, columns - displayWidth(shown) - 4)), 'secondary')];
 }
 
 export function confirmLines(
-  { title, lines, question }: Question,
-  typed: TypedName | undefined,
+  { title, lines, question }: ConfirmationPrompt,
+  typed: TypedConfirmation | undefined,
   columns: number,
 ): readonly Line[] {
   return [
-    rule(title, columns),
+    horizontalRule(title, columns),
     ...lines.flatMap((line) => wrapWords(line, Math.max(1, columns - 2))).map((line) => `  ${line}`),
     '',
     ...wrapWords(question, Math.max(1, columns - 10)).map((line): Line => [span(`! ${line}`, 'bad')]),
@@ -47,10 +47,10 @@ export function confirmLines(
 }
 
 /** Renders a type-to-confirm prompt. The input moves to its own line if it would not fit after the label. */
-function typedLines({ editor, name }: TypedName, columns: number): readonly Line[] {
+function typedLines({ editor, name }: TypedConfirmation, columns: number): readonly Line[] {
   const label = `type ${sanitize(name)} to do it: `;
-  if (2 + widthOf(label) + widthOf(name) < columns) return [[span(`  ${label}`, 'bad'), ...editor.spans()]];
-  return [...indented(label, columns).map((line) => [span(line, 'bad')]), ['  ', ...editor.spans()]];
+  if (2 + displayWidth(label) + displayWidth(name) < columns) return [[span(`  ${label}`, 'bad'), ...editor.spans()]];
+  return [...wrapIndented(label, columns).map((line) => [span(line, 'bad')]), ['  ', ...editor.spans()]];
 }
 
 /** Menu of the fields by which a list can be sorted. Choosing the current field reverses the order. */
@@ -58,7 +58,7 @@ export class SortMenu {
   private readonly columns: readonly Field<never>[];
   private index: number;
 
-  constructor(private readonly port: SortPort) {
+  constructor(private readonly port: Sortable) {
     this.columns = port.fields.filter(({ key, isHidden }) => key !== 'severity' && isHidden !== true);
     this.index = Math.max(
       0,
@@ -67,16 +67,16 @@ export class SortMenu {
   }
 
   lines(columns: number, rows: number): readonly Line[] {
-    const room = Math.max(1, rows - 1);
-    const from = Math.max(0, Math.min(this.index - Math.floor(room / 2), this.columns.length - room));
+    const maxRows = Math.max(1, rows - 1);
+    const from = Math.max(0, Math.min(this.index - Math.floor(maxRows / 2), this.columns.length - maxRows));
     return [
-      rule('Sort by', columns),
-      ...this.columns.slice(from, from + room).map(({ key, heading, kind }, at): Line => {
+      horizontalRule('Sort by', columns),
+      ...this.columns.slice(from, from + maxRows).map(({ key, heading, kind }, at): Line => {
         const isChosen = from + at === this.index;
         const isCurrent = key === this.port.order.column;
         const direction = isCurrent ? directionWord(this.port.order) : '';
         const name = kind === 'problem' ? 'problem first' : heading;
-        const first = kind === 'problem' ? `worst, then ${this.port.thenBy}` : FIRST_OF[kind];
+        const first = kind === 'problem' ? `worst, then ${this.port.thenBy}` : INITIAL_ORDER_LABELS[kind];
         const text = ` ${isChosen ? '>' : ' '}${padEndTo(name, 14)}  ${first}${direction}`;
         return [span(padEndTo(text, columns), isChosen ? 'reverse' : isCurrent ? 'accent' : 'plain')];
       }),
@@ -104,7 +104,7 @@ export class SortMenu {
 }
 
 /** Label for the initial sort direction of each field kind. */
-const FIRST_OF: { readonly [K in Exclude<Field<never>['kind'], 'problem'>]: string } = {
+const INITIAL_ORDER_LABELS: { readonly [K in Exclude<Field<never>['kind'], 'problem'>]: string } = {
   text: 'A to Z',
   number: 'largest first',
   size: 'largest first',
@@ -116,7 +116,7 @@ const FIRST_OF: { readonly [K in Exclude<Field<never>['kind'], 'problem'>]: stri
 /** Field kinds that initially sort in descending order. */
 const LARGEST_FIRST: ReadonlySet<Field<never>['kind']> = new Set(['number', 'size', 'share']);
 
-function directionWord({ descending }: Order): string {
+function directionWord({ descending }: SortOrder): string {
   return descending ? '  (now: down; again: up)' : '  (now: up; again: down)';
 }
 
@@ -129,23 +129,23 @@ export class TextPanel {
     private readonly title: string,
     /** The panel's lines. Undefined while they are being fetched. */
     private content: readonly Line[] | undefined,
-    readonly subject?: Subject,
+    readonly subject?: EntityRef,
   ) {}
 
   answer(content: readonly Line[]): void {
     this.content = content;
   }
 
-  lines(area: Area): readonly Line[] {
-    const room = Math.max(1, area.rows - 1);
+  lines(area: ScreenArea): readonly Line[] {
+    const maxRows = Math.max(1, area.rows - 1);
     const all = (this.content ?? ['Asking the master.']).flatMap((line) => this.wrapped(line, area.columns - 2));
-    this.overflow = Math.max(0, all.length - room);
+    this.overflow = Math.max(0, all.length - maxRows);
     this.offset = Math.min(this.offset, this.overflow);
     const more =
       this.overflow === 0
         ? ''
-        : ` (${this.offset + 1} to ${Math.min(all.length, this.offset + room)} of ${all.length})`;
-    return [rule(`${this.title}${more}`, area.columns), ...all.slice(this.offset, this.offset + room)];
+        : ` (${this.offset + 1} to ${Math.min(all.length, this.offset + maxRows)} of ${all.length})`;
+    return [horizontalRule(`${this.title}${more}`, area.columns), ...all.slice(this.offset, this.offset + maxRows)];
   }
 
   scroll(key: KeyName, rows: number): void {
@@ -182,7 +182,7 @@ export class GotoPrompt {
   private choices: readonly GotoChoice[] = [];
   private madeFor: string | undefined;
 
-  constructor(private readonly world: ScreenWorld) {}
+  constructor(private readonly world: ScreenContext) {}
 
   /** The candidate selected with Tab. Undefined if none is selected. */
   get choice(): GotoChoice | undefined {
@@ -193,7 +193,7 @@ export class GotoPrompt {
     this.refresh();
     if (this.choices.length === 0) return [];
     return [
-      rule('Go to', columns),
+      horizontalRule('Go to', columns),
       ...this.choices.map(({ text, note }, index): Line => {
         const isChosen = index === this.chosen;
         return [

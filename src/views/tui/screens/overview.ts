@@ -13,32 +13,32 @@ import {
   formatScalar,
   formatShare,
 } from '../../../base/text/format.js';
-import { glyphOf } from '../../facts/glyphs.js';
+import { severityGlyph } from '../../facts/glyphs.js';
 import type { FrameworkRow, RoleRow } from '../../facts/rows.js';
 import type { SortedView } from '../../model/cluster-model.js';
 import { sparkline } from '../../text/bars.js';
-import { cutMiddle, padEndTo, padStartTo, sanitize } from '../../text/width.js';
+import { truncateMiddle, padEndTo, padStartTo, sanitize } from '../../text/width.js';
 import { showCommand } from './commands.js';
-import { cutLine, type Line, padLine, type Span, span, styleOf } from './paint.js';
-import { explainProblem, openProblem, problemLine, subjectOfProblem } from './problems.js';
-import { resourceFacts, resourceTable } from './resources.js';
-import type { Area, BodyLine, Effect, KeyHint, KeyName, Screen, ScreenWorld, Subject } from './screen.js';
-import { allAgentStates, fitStates, taskStates } from './table-specs.js';
+import { truncateLine, type Line, padLine, type Span, span, severityStyle } from './paint.js';
+import { explainProblem, openProblem, problemLine, entityOfProblem } from './problems.js';
+import { compactResourceLines, resourceTable } from './resources.js';
+import type { ScreenArea, BodyLine, ScreenEffect, KeyHint, KeyName, Screen, ScreenContext, EntityRef } from './screen.js';
+import { allAgentStates, fitStateCounts, taskStates } from './table-specs.js';
 
-const LISTED_FROM_COLUMNS = 60;
-const WIDE_FROM = 100;
+const FULL_LAYOUT_MIN_COLUMNS = 60;
+const WIDE_MIN_COLUMNS = 100;
 /** Minimum terminal height for the role and framework tables. Shorter terminals show only cluster-wide lines. */
-const TABLES_FROM_ROWS = 16;
+const TABLES_MIN_ROWS = 16;
 const SPARK_CELLS = 8;
 /** Five minutes, as a number of history points. */
 const FIVE_MINUTES = 60;
 /** Number of lines outside the body: header, tabs, status and key hints. */
 const FRAME_LINES = 4;
 const LEFT_WIDTH = 46;
-const EVENT_LINES_FROM = 4;
-const MOST_ROLES = 200;
+const MIN_EVENT_LINES = 4;
+const MAX_SCANNED_ROLES = 200;
 
-type Focus = Subject | 'problems';
+type Focus = EntityRef | 'problems';
 
 export class OverviewScreen implements Screen {
   private roles: SortedView<RoleRow> | undefined;
@@ -50,9 +50,9 @@ export class OverviewScreen implements Screen {
   private paused: { readonly lines: readonly BodyLine[]; readonly columns: number; readonly rows: number } | undefined;
   private isPaused = false;
 
-  constructor(private readonly world: ScreenWorld) {}
+  constructor(private readonly world: ScreenContext) {}
 
-  body(area: Area): readonly BodyLine[] {
+  body(area: ScreenArea): readonly BodyLine[] {
     const { paused } = this;
     if (paused !== undefined && paused.columns === area.columns && paused.rows === area.rows) return paused.lines;
     const lines = this.lines(area);
@@ -74,7 +74,7 @@ export class OverviewScreen implements Screen {
     ];
   }
 
-  handleKey(key: KeyName): readonly Effect[] | undefined {
+  handleKey(key: KeyName): readonly ScreenEffect[] | undefined {
     switch (key) {
       case 'down':
       case 'j':
@@ -101,9 +101,9 @@ export class OverviewScreen implements Screen {
     }
   }
 
-  subject(): Subject | undefined {
+  subject(): EntityRef | undefined {
     if (this.focus !== 'problems') return this.focus;
-    return subjectOfProblem(this.world.model.problems(1).first[0]);
+    return entityOfProblem(this.world.model.problems(1).first[0]);
   }
 
   command(): string {
@@ -132,15 +132,15 @@ export class OverviewScreen implements Screen {
     return [];
   }
 
-  private lines(area: Area): readonly BodyLine[] {
+  private lines(area: ScreenArea): readonly BodyLine[] {
     const { connection, cluster } = this.world.model;
     if (cluster.info === undefined && connection.kind !== 'syncing') return ['', '  Nothing is known yet.'];
-    return area.columns < LISTED_FROM_COLUMNS ? this.listed(area) : this.drawn(area);
+    return area.columns < FULL_LAYOUT_MIN_COLUMNS ? this.narrowLayout(area) : this.fullLayout(area);
   }
 
-  private drawn(area: Area): readonly BodyLine[] {
+  private fullLayout(area: ScreenArea): readonly BodyLine[] {
     const { world } = this;
-    const hasTables = area.rows + FRAME_LINES >= TABLES_FROM_ROWS;
+    const hasTables = area.rows + FRAME_LINES >= TABLES_MIN_ROWS;
     const blank: readonly Line[] = hasTables ? [''] : [];
     const top: readonly Line[] = [
       problemLine(world.model, this.focus === 'problems', area.columns, area.nowMs),
@@ -150,11 +150,11 @@ export class OverviewScreen implements Screen {
       ...this.counts(area),
     ];
     if (!hasTables) return top.slice(0, area.rows);
-    const room = area.rows - top.length - 1;
-    return [...top, ...(room < 2 ? [] : ['', ...this.tables(room, area)])].slice(0, area.rows);
+    const maxRows = area.rows - top.length - 1;
+    return [...top, ...(maxRows < 2 ? [] : ['', ...this.tables(maxRows, area)])].slice(0, area.rows);
   }
 
-  private counts(area: Area): readonly Line[] {
+  private counts(area: ScreenArea): readonly Line[] {
     const { totals, history } = this.world.model;
     const { last5Minutes: last, now } = history;
     const launches = sparkline(history.launchesPerSecond.slice(-FIVE_MINUTES), {
@@ -178,11 +178,11 @@ export class OverviewScreen implements Screen {
         `   launches/s ${formatRate(now.launchesPerSecond)}  `,
         span(launches, 'accent'),
       ],
-      [countLabel('OFFERS', totals.offerCount), ...this.offerFacts(area)],
+      [countLabel('OFFERS', totals.offerCount), ...this.offerSummary(area)],
     ];
   }
 
-  private offerFacts(area: Area): readonly Span[] {
+  private offerSummary(area: ScreenArea): readonly Span[] {
     const { totals, history } = this.world.model;
     const { accepted, declined } = history.last5Minutes;
     const { oldestOffer } = totals;
@@ -199,26 +199,26 @@ export class OverviewScreen implements Screen {
     return [...oldest, span(`  sent/s ${formatRate(history.now.offersPerSecond)}`), ...answers];
   }
 
-  /** Renders roles and frameworks side by side, then events, in `room` lines including the heading. */
-  private tables(room: number, area: Area): readonly BodyLine[] {
-    const withEvents = room - 1 - Math.floor(room / 2) >= EVENT_LINES_FROM + 2;
-    const most = withEvents ? Math.floor(room / 2) : room - 1;
-    this.roleRows = this.topRoles(most);
-    this.frameworkRows = this.openedFrameworks().window(0, most);
+  /** Renders roles and frameworks side by side, then events, in `maxRows` lines including the heading. */
+  private tables(maxRows: number, area: ScreenArea): readonly BodyLine[] {
+    const withEvents = maxRows - 1 - Math.floor(maxRows / 2) >= MIN_EVENT_LINES + 2;
+    const max = withEvents ? Math.floor(maxRows / 2) : maxRows - 1;
+    this.roleRows = this.topRoles(max);
+    this.frameworkRows = this.openedFrameworks().window(0, max);
     const lines: BodyLine[] = [this.tableHeading(area.columns)];
     const count = Math.max(this.roleRows.length, this.frameworkRows.length);
     for (let index = 0; index < count; index++) lines.push(this.tableRow(index, area));
-    const left = room - lines.length;
-    if (left >= EVENT_LINES_FROM + 2) lines.push('', ...this.eventLines(left - 1, area.columns));
+    const left = maxRows - lines.length;
+    if (left >= MIN_EVENT_LINES + 2) lines.push('', ...this.eventLines(left - 1, area.columns));
     return lines;
   }
 
-  private topRoles(most: number): readonly RoleRow[] {
+  private topRoles(max: number): readonly RoleRow[] {
     this.roles ??= this.world.model.tables.roles.open({ order: { column: 'share', descending: true } });
     return this.roles
-      .window(0, MOST_ROLES)
+      .window(0, MAX_SCANNED_ROLES)
       .filter(({ depth }) => depth === 0)
-      .slice(0, most);
+      .slice(0, max);
   }
 
   private openedFrameworks(): SortedView<FrameworkRow> {
@@ -229,10 +229,10 @@ export class OverviewScreen implements Screen {
   private tableHeading(columns: number): Line {
     const left = padEndTo('  ROLE        SHARE    CPU  NOTE', LEFT_WIDTH);
     const right = '  FRAMEWORK    TASKS  SHARE  HOLDS';
-    return `${left}${right}${columns >= WIDE_FROM ? '  OLDEST  FAILED' : ''}`;
+    return `${left}${right}${columns >= WIDE_MIN_COLUMNS ? '  OLDEST  FAILED' : ''}`;
   }
 
-  private tableRow(index: number, area: Area): Line {
+  private tableRow(index: number, area: ScreenArea): Line {
     const role = this.roleRows[index];
     const framework = this.frameworkRows[index];
     const left = role === undefined ? '' : this.roleCells(role);
@@ -244,46 +244,46 @@ export class OverviewScreen implements Screen {
     const { role, severity, note } = row;
     const isFocused = this.isFocused('roles', row.key);
     const cells = [
-      padEndTo(cutMiddle(sanitize(role.name), 10), 10),
+      padEndTo(truncateMiddle(sanitize(role.name), 10), 10),
       padStartTo(formatShare(role.dominant_share ?? 0), 5),
       padStartTo(formatScalar(role.allocated?.cpus ?? 0), 5),
     ];
     const gutter = ` ${isFocused ? '>' : ' '}`;
-    const mark = severity === 'normal' ? '' : `${glyphOf(severity)} ${sanitize(note)}`;
-    const pieces: readonly Span[] = [span(`${gutter}${cells.join('  ')}  `), span(mark, styleOf(severity))];
-    return isFocused ? reversed(padLine(cutLine(pieces, LEFT_WIDTH - 2), LEFT_WIDTH - 2)) : pieces;
+    const mark = severity === 'normal' ? '' : `${severityGlyph(severity)} ${sanitize(note)}`;
+    const pieces: readonly Span[] = [span(`${gutter}${cells.join('  ')}  `), span(mark, severityStyle(severity))];
+    return isFocused ? reversed(padLine(truncateLine(pieces, LEFT_WIDTH - 2), LEFT_WIDTH - 2)) : pieces;
   }
 
-  private frameworkCells(row: FrameworkRow, area: Area): Line {
+  private frameworkCells(row: FrameworkRow, area: ScreenArea): Line {
     const { framework, usage, severity } = row;
     const isFocused = this.isFocused('frameworks', row.key);
     const now = this.world.model.masterTime(area.nowMs);
     const cells = [
-      padEndTo(cutMiddle(sanitize(framework.name ?? ''), 10), 10),
+      padEndTo(truncateMiddle(sanitize(framework.name ?? ''), 10), 10),
       padStartTo(formatCount(usage.tasks ?? 0), 6),
       padStartTo(formatShare(usage.dominant_share ?? 0), 5),
       padStartTo(formatCount(usage.offers ?? 0), 5),
-      ...(area.columns >= WIDE_FROM
+      ...(area.columns >= WIDE_MIN_COLUMNS
         ? [
             padStartTo(formatAgeOf(row.oldestOfferAt, now), 6),
             padStartTo(formatCount(Number(usage.tasks_failed ?? 0)), 6),
           ]
         : []),
     ];
-    const gutter = `${glyphOf(severity)}${isFocused ? '>' : ' '}`;
-    const pieces: readonly Span[] = [span(gutter, styleOf(severity)), span(cells.join('  '))];
+    const gutter = `${severityGlyph(severity)}${isFocused ? '>' : ' '}`;
+    const pieces: readonly Span[] = [span(gutter, severityStyle(severity)), span(cells.join('  '))];
     return isFocused ? reversed(pieces) : pieces;
   }
 
-  private eventLines(room: number, columns: number): readonly Line[] {
-    const events = this.world.model.events.slice(0, room - 1);
+  private eventLines(maxRows: number, columns: number): readonly Line[] {
+    const events = this.world.model.events.slice(0, maxRows - 1);
     if (events.length === 0) return [];
     return [
       '  EVENTS (newest first)',
       ...events.map(
         ({ time, severity, text }): Line =>
-          cutLine(
-            [`  ${formatClock(time)} `, span(`${glyphOf(severity)} ${sanitize(text)}`, styleOf(severity))],
+          truncateLine(
+            [`  ${formatClock(time)} `, span(`${severityGlyph(severity)} ${sanitize(text)}`, severityStyle(severity))],
             columns,
           ),
       ),
@@ -291,7 +291,7 @@ export class OverviewScreen implements Screen {
   }
 
   /** Renders the layout for narrow terminals, with one `key: value` pair per line. */
-  private listed(area: Area): readonly Line[] {
+  private narrowLayout(area: ScreenArea): readonly Line[] {
     const { model } = this.world;
     const { totals, history } = model;
     const last = history.last5Minutes;
@@ -299,28 +299,28 @@ export class OverviewScreen implements Screen {
     this.frameworkRows = [];
     return [
       problemLine(model, this.focus === 'problems', area.columns, area.nowMs),
-      ...resourceFacts(model),
+      ...compactResourceLines(model),
       counted(`agents: ${formatCount(totals.agentCount)}`, allAgentStates(totals), area.columns),
       counted(`tasks: ${formatCount(totals.taskCount)}`, taskStates(totals, ['TASK_RUNNING']), area.columns),
-      ['offers: ', formatCount(totals.offerCount), ...this.offerFacts(area)],
+      ['offers: ', formatCount(totals.offerCount), ...this.offerSummary(area)],
       `last ${formatAge(last.seconds)}: finished ${formatCount(last.finished)}, failed ${formatCount(last.failed)}`,
       `launches/s: ${formatRate(history.now.launchesPerSecond)}`,
     ].slice(0, area.rows);
   }
 
-  private isFocused(table: Subject['table'], key: string): boolean {
+  private isFocused(table: EntityRef['table'], key: string): boolean {
     return this.focus !== 'problems' && this.focus.table === table && this.focus.key === key;
   }
 
   private focusable(): readonly Focus[] {
     return [
       'problems',
-      ...this.roleRows.map(({ key }): Subject => ({ table: 'roles', key })),
-      ...this.frameworkRows.map(({ key }): Subject => ({ table: 'frameworks', key })),
+      ...this.roleRows.map(({ key }): EntityRef => ({ table: 'roles', key })),
+      ...this.frameworkRows.map(({ key }): EntityRef => ({ table: 'frameworks', key })),
     ];
   }
 
-  private moveFocus(delta: number): readonly Effect[] {
+  private moveFocus(delta: number): readonly ScreenEffect[] {
     const all = this.focusable();
     const at = all.findIndex((one) => isSame(one, this.focus));
     const next = Math.max(0, Math.min(all.length - 1, Math.max(0, at) + delta));
@@ -328,7 +328,7 @@ export class OverviewScreen implements Screen {
     return [];
   }
 
-  private crossOver(): readonly Effect[] {
+  private crossOver(): readonly ScreenEffect[] {
     const { focus } = this;
     if (focus === 'problems') return [];
     const rows = focus.table === 'roles' ? this.roleRows : this.frameworkRows;
@@ -342,7 +342,7 @@ export class OverviewScreen implements Screen {
     return [];
   }
 
-  private enter(): readonly Effect[] {
+  private enter(): readonly ScreenEffect[] {
     if (this.focus !== 'problems') return [{ kind: 'open', subject: this.focus }];
     const { total, first } = this.world.model.problems(1);
     const only = first[0];
@@ -362,7 +362,7 @@ function reversed(line: readonly Span[]): Line {
 }
 
 function counted(label: string, states: readonly Span[], columns: number): Line {
-  return [label, ...fitStates(states, columns - label.length)];
+  return [label, ...fitStateCounts(states, columns - label.length)];
 }
 
 function countLabel(label: string, count: number): string {

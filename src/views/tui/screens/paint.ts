@@ -4,7 +4,7 @@
  * untrusted control character reaches the terminal.
  */
 import type { Severity } from '../../facts/rows.js';
-import { cutEnd, sanitize, widthOf } from '../../text/width.js';
+import { truncateEnd, sanitize, displayWidth } from '../../text/width.js';
 import type { BarColor, Theme } from '../ui.js';
 
 export type Style = 'plain' | 'accent' | 'waiting' | 'bad' | 'unknown' | 'secondary' | 'reverse';
@@ -66,14 +66,14 @@ const BAR_CODES: { readonly [C in BarColor]: string } = {
 
 export function paletteOf(theme: Theme): Palette {
   const codes = CODES[theme.colors];
-  const onGround = theme.colors === 'none' ? () => '7' : (color: BarColor) => BAR_CODES[color];
+  const barCode = theme.colors === 'none' ? () => '7' : (color: BarColor) => BAR_CODES[color];
   return {
-    paintBar: (text, color) => `${ESC}${onGround(color)}m${text}${RESET}`,
+    paintBar: (text, color) => `${ESC}${barCode(color)}m${text}${RESET}`,
     paint: (text, style) => (text === '' || codes[style] === '' ? text : `${ESC}${codes[style]}m${text}${RESET}`),
   };
 }
 
-export function styleOf(severity: Severity): Style {
+export function severityStyle(severity: Severity): Style {
   return severity === 'normal' ? 'plain' : severity;
 }
 
@@ -83,18 +83,18 @@ export function span(text: string, style: Style = 'plain'): Span {
 
 /** Sanitizes and styles a line, truncating it with an ellipsis to `columns` cells. */
 export function paintLine(line: Line, columns: number, palette: Palette): string {
-  if (typeof line === 'string') return palette.paint(cutEnd(sanitize(line), columns), 'plain');
+  if (typeof line === 'string') return palette.paint(truncateEnd(sanitize(line), columns), 'plain');
   let left = columns;
   let painted = '';
   for (const piece of line) {
     const { text, style } = typeof piece === 'string' ? span(piece) : piece;
     const clean = sanitize(text);
-    const width = widthOf(clean);
+    const width = displayWidth(clean);
     if (width <= left) {
       painted += palette.paint(clean, style);
       left -= width;
     } else {
-      painted += palette.paint(cutEnd(clean, left), style);
+      painted += palette.paint(truncateEnd(clean, left), style);
       break;
     }
   }
@@ -103,8 +103,8 @@ export function paintLine(line: Line, columns: number, palette: Palette): string
 
 /** Renders a full-width line in reverse video. */
 export function paintReverse(text: string, columns: number, palette: Palette): string {
-  const cut = cutEnd(sanitize(text), columns);
-  return palette.paint(cut + ' '.repeat(Math.max(0, columns - widthOf(cut))), 'reverse');
+  const cut = truncateEnd(sanitize(text), columns);
+  return palette.paint(cut + ' '.repeat(Math.max(0, columns - displayWidth(cut))), 'reverse');
 }
 
 /** Renders a full-width line on a coloured background, ignoring the styles of its spans. */
@@ -114,39 +114,39 @@ export function paintBar(line: Line, columns: number, palette: Palette, color: B
 }
 
 export function widthOfLine(line: Line): number {
-  if (typeof line === 'string') return widthOf(sanitize(line));
-  return line.reduce((sum, piece) => sum + widthOf(sanitize(typeof piece === 'string' ? piece : piece.text)), 0);
+  if (typeof line === 'string') return displayWidth(sanitize(line));
+  return line.reduce((sum, piece) => sum + displayWidth(sanitize(typeof piece === 'string' ? piece : piece.text)), 0);
 }
 
 /** Aligns `left` and `right` to the two ends of a line. If they do not fit, `left` is truncated first. */
-export function spread(left: Line, right: Line, columns: number): Line {
+export function alignLeftRight(left: Line, right: Line, columns: number): Line {
   const rightWidth = widthOfLine(right);
-  const room = Math.max(0, columns - rightWidth - 1);
-  const cut = cutLine(left, room);
+  const leftWidth = Math.max(0, columns - rightWidth - 1);
+  const cut = truncateLine(left, leftWidth);
   const gap = Math.max(1, columns - widthOfLine(cut) - rightWidth);
-  return [...piecesOf(cut), ' '.repeat(gap), ...piecesOf(right)];
+  return [...spansOf(cut), ' '.repeat(gap), ...spansOf(right)];
 }
 
 /** Truncates a line to `width` cells. */
-export function cutLine(line: Line, width: number): Line {
+export function truncateLine(line: Line, width: number): Line {
   let left = width;
   const kept: Span[] = [];
-  for (const piece of piecesOf(line)) {
+  for (const piece of spansOf(line)) {
     if (left <= 0) break;
-    const text = cutEnd(sanitize(piece.text), left);
+    const text = truncateEnd(sanitize(piece.text), left);
     kept.push(span(text, piece.style));
-    left -= widthOf(text);
+    left -= displayWidth(text);
   }
   return kept;
 }
 
 /** Pads or truncates a line to exactly `width` cells. */
 export function padLine(line: Line, width: number): readonly Span[] {
-  const cut = piecesOf(cutLine(line, width));
+  const cut = spansOf(truncateLine(line, width));
   return [...cut, span(' '.repeat(Math.max(0, width - widthOfLine(cut))))];
 }
 
-function piecesOf(line: Line): readonly Span[] {
+function spansOf(line: Line): readonly Span[] {
   if (typeof line === 'string') return [span(line)];
   return line.map((piece) => (typeof piece === 'string' ? span(piece) : piece));
 }

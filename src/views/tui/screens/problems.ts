@@ -2,36 +2,36 @@
 
 import { formatAgeOf, formatCount, formatCounted } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
-import { glyphOf } from '../../facts/glyphs.js';
+import { severityGlyph } from '../../facts/glyphs.js';
 import type { Problem } from '../../facts/rows.js';
 import type { ClusterModel } from '../../model/cluster-model.js';
-import { cutEnd, padStartTo, sanitize, widthOf } from '../../text/width.js';
+import { truncateEnd, padStartTo, sanitize, displayWidth } from '../../text/width.js';
 import { showCommand } from './commands.js';
 import { ListCursor, type RowSource } from './list-cursor.js';
-import { movement } from './movement.js';
-import { type Line, span, styleOf } from './paint.js';
-import type { Area, BodyLine, Effect, KeyHint, KeyName, Screen, ScreenWorld, Subject } from './screen.js';
+import { handleMovementKey } from './movement.js';
+import { type Line, span, severityStyle } from './paint.js';
+import type { ScreenArea, BodyLine, ScreenEffect, KeyHint, KeyName, Screen, ScreenContext, EntityRef } from './screen.js';
 
 const OPEN_HINT = '  [Enter]';
 const SEPARATOR = ' - ';
-const IN_LINE = 8;
-const LISTED = 500;
+const MAX_SUMMARY_PROBLEMS = 8;
+const MAX_LISTED_PROBLEMS = 500;
 
 /** Renders the summary: `!  2 problems: node-09 unreachable (31 tasks) 4m - role web starved 6m  [Enter]`. */
 export function problemLine(model: ClusterModel, isFocused: boolean, columns: number, nowMs: number): Line {
-  const { total, first } = model.problems(IN_LINE);
+  const { total, first } = model.problems(MAX_SUMMARY_PROBLEMS);
   const worst = first[0];
   const mark = isFocused ? '>' : ' ';
   if (worst === undefined) return ` ${mark} no problems`;
   const now = model.masterTime(nowMs);
   let text = `${formatCounted(total, 'problem')}: `;
-  const room = columns - 3 - OPEN_HINT.length;
+  const maxWidth = columns - 3 - OPEN_HINT.length;
   for (const [index, problem] of first.entries()) {
     const next = `${index === 0 ? '' : SEPARATOR}${problemText(problem, now)}`;
-    if (index > 0 && widthOf(text) + widthOf(next) > room) break;
+    if (index > 0 && displayWidth(text) + displayWidth(next) > maxWidth) break;
     text += next;
   }
-  return [span(`${glyphOf(worst.severity)}${mark} ${cutEnd(text, room)}`, styleOf(worst.severity)), OPEN_HINT];
+  return [span(`${severityGlyph(worst.severity)}${mark} ${truncateEnd(text, maxWidth)}`, severityStyle(worst.severity)), OPEN_HINT];
 }
 
 function problemText(problem: Problem, now: number): string {
@@ -39,19 +39,19 @@ function problemText(problem: Problem, now: number): string {
 }
 
 /** Returns the entity that has the problem. Undefined for an app or a job, which is not a row of the model. */
-export function subjectOfProblem(problem: Problem | undefined): Subject | undefined {
+export function entityOfProblem(problem: Problem | undefined): EntityRef | undefined {
   if (problem === undefined || problem.table === 'apps' || problem.table === 'jobs') return undefined;
   return { table: problem.table, key: problem.key };
 }
 
-export function openProblem({ key, table }: Problem): Effect {
+export function openProblem({ key, table }: Problem): ScreenEffect {
   if (table !== 'apps' && table !== 'jobs') return { kind: 'open', subject: { table, key } };
   if (key === '') return { kind: 'go', screen: table };
   return { kind: 'open-service', topic: { kind: table === 'apps' ? 'app' : 'job', id: key } };
 }
 
 /** Handles `w` for a problem that carries its own explanation. Undefined for others, which the master explains. */
-export function explainProblem(problem: Problem | undefined): readonly Effect[] | undefined {
+export function explainProblem(problem: Problem | undefined): readonly ScreenEffect[] | undefined {
   if (problem?.details === undefined) return undefined;
   return [{ kind: 'show', title: 'Why', lines: [problem.text, ...problem.details] }];
 }
@@ -62,12 +62,12 @@ export class ProblemsScreen implements Screen {
   private readonly source: ProblemSource;
   private height = 1;
 
-  constructor(private readonly world: ScreenWorld) {
+  constructor(private readonly world: ScreenContext) {
     this.source = new ProblemSource(world.model);
     this.cursor = new ListCursor<Problem>(this.source);
   }
 
-  body(area: Area): readonly BodyLine[] {
+  body(area: ScreenArea): readonly BodyLine[] {
     this.source.refresh();
     this.height = Math.max(1, area.rows - 2);
     const page = this.cursor.page(this.height, area.nowMs);
@@ -77,8 +77,8 @@ export class ProblemsScreen implements Screen {
       const { severity } = item.row;
       const mark = index === page.selected ? '>' : ' ';
       const age = padStartTo(formatAgeOf(item.row.since, now), 6);
-      const text = `${glyphOf(severity)}${mark}${age}  ${sanitize(item.row.text)}${item.isGone ? '  (over)' : ''}`;
-      return [span(text, index === page.selected ? 'reverse' : styleOf(severity))];
+      const text = `${severityGlyph(severity)}${mark}${age}  ${sanitize(item.row.text)}${item.isGone ? '  (over)' : ''}`;
+      return [span(text, index === page.selected ? 'reverse' : severityStyle(severity))];
     });
     return [
       `Problems ${formatCount(total)}, worst first`,
@@ -99,15 +99,15 @@ export class ProblemsScreen implements Screen {
     ];
   }
 
-  handleKey(key: KeyName, area: Area): readonly Effect[] | undefined {
-    if (movement(this.cursor, key, this.height, area.nowMs)) return [];
+  handleKey(key: KeyName, area: ScreenArea): readonly ScreenEffect[] | undefined {
+    if (handleMovementKey(this.cursor, key, this.height, area.nowMs)) return [];
     const problem = this.cursor.selected?.row;
     if (key === 'enter' && problem !== undefined) return [openProblem(problem)];
     return key === 'w' ? explainProblem(problem) : undefined;
   }
 
-  subject(): Subject | undefined {
-    return subjectOfProblem(this.cursor.selected?.row);
+  subject(): EntityRef | undefined {
+    return entityOfProblem(this.cursor.selected?.row);
   }
 
   command(): string {
@@ -142,7 +142,7 @@ class ProblemSource implements RowSource<Problem> {
   refresh(): void {
     if (this.version === this.model.version) return;
     this.version = this.model.version;
-    const { total, first } = this.model.problems(LISTED);
+    const { total, first } = this.model.problems(MAX_LISTED_PROBLEMS);
     this.total = total;
     this.rows = first;
   }

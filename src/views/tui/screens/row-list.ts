@@ -4,17 +4,17 @@
  */
 import { formatCount, shortId } from '../../../base/text/format.js';
 import { type Field, isColumn, type RowContext } from '../../facts/field.js';
-import type { Order, SortedView, Table } from '../../model/cluster-model.js';
+import type { SortOrder, SortedView, Table } from '../../model/cluster-model.js';
 import type { AnyRow } from '../../model/table.js';
-import { ListCursor, type Listed } from './list-cursor.js';
-import { movement } from './movement.js';
-import { type Line, type Span, span, spread } from './paint.js';
-import type { Area, BodyLine, Effect, FilterPort, KeyHint, KeyName, ScreenWorld, SortPort } from './screen.js';
+import { ListCursor, type ListItem } from './list-cursor.js';
+import { handleMovementKey } from './movement.js';
+import { type Line, type Span, span, alignLeftRight } from './paint.js';
+import type { ScreenArea, BodyLine, ScreenEffect, Filterable, KeyHint, KeyName, ScreenContext, Sortable } from './screen.js';
 import { TablePainter } from './table-painter.js';
-import { indented } from './wrap.js';
+import { wrapIndented } from './wrap.js';
 
 /** A list's default sort order, with its status line labels for both directions (`words` and `reversed`). */
-export interface FirstOrder {
+export interface DefaultSortOrder {
   readonly column: string;
   readonly words: string;
   readonly reversed: string;
@@ -22,19 +22,19 @@ export interface FirstOrder {
   readonly thenBy?: string;
 }
 
-export const PROBLEMS_FIRST: FirstOrder = { column: 'problem', words: 'problem first', reversed: 'problem last' };
-export const PROBLEMS_THEN_NEWEST: FirstOrder = { ...PROBLEMS_FIRST, words: 'problem, newest' };
+export const PROBLEMS_FIRST: DefaultSortOrder = { column: 'problem', words: 'problem first', reversed: 'problem last' };
+export const PROBLEMS_THEN_NEWEST: DefaultSortOrder = { ...PROBLEMS_FIRST, words: 'problem, newest' };
 
-export function newestFirst(column: string): FirstOrder {
+export function newestFirst(column: string): DefaultSortOrder {
   return { column, words: 'newest first', reversed: 'oldest first' };
 }
 
 /** Minimum body height at which blank spacer lines are shown. */
-export const ROOMY_FROM = 12;
+export const SPACER_MIN_ROWS = 12;
 
-export const FILTER: KeyHint = { key: '/', label: 'filter' };
-export const SORT: KeyHint = { key: 's', label: 'sort' };
-export const REVERSE: KeyHint = { key: 'S', label: 'reverse the order' };
+export const FILTER_HINT: KeyHint = { key: '/', label: 'filter' };
+export const SORT_HINT: KeyHint = { key: 's', label: 'sort' };
+export const REVERSE_HINT: KeyHint = { key: 'S', label: 'reverse the order' };
 
 export interface RowListOptions<R> {
   readonly table: Table<R>;
@@ -43,18 +43,18 @@ export interface RowListOptions<R> {
   readonly nameOf: (row: R) => string;
   /** A fixed filter that is combined with the user's filter but is not displayed. */
   readonly scope?: string | undefined;
-  readonly order: FirstOrder;
+  readonly order: DefaultSortOrder;
 }
 
 /** The texts that a screen supplies for its list. */
-export interface ListWords {
-  /** Renders the summary line above the rows, within `room` cells. */
-  readonly summary: (room: number) => Line;
+export interface ListTexts {
+  /** Renders the summary line above the rows, within `maxWidth` cells. */
+  readonly summary: (maxWidth: number) => Line;
   /** Message shown if the list is empty and no filter is set. */
   readonly empty: string;
 }
 
-export class RowList<R extends AnyRow> implements FilterPort, SortPort {
+export class RowList<R extends AnyRow> implements Filterable, Sortable {
   /** Keys of the rows that are drawn as marked. */
   readonly marks = new Set<string>();
   private readonly painter: TablePainter<R>;
@@ -62,11 +62,11 @@ export class RowList<R extends AnyRow> implements FilterPort, SortPort {
   private wantedKey: string | undefined;
   private isPaused = false;
   private userFilter = '';
-  private userOrder: Order;
+  private userOrder: SortOrder;
   private height = 1;
 
   constructor(
-    protected readonly world: ScreenWorld,
+    protected readonly world: ScreenContext,
     private readonly options: RowListOptions<R>,
   ) {
     this.userOrder = { column: options.order.column, descending: false };
@@ -78,7 +78,7 @@ export class RowList<R extends AnyRow> implements FilterPort, SortPort {
   }
 
   /** The row last drawn as selected. */
-  get selected(): Listed<R> | undefined {
+  get selected(): ListItem<R> | undefined {
     return this.shown?.cursor.selected;
   }
 
@@ -93,7 +93,7 @@ export class RowList<R extends AnyRow> implements FilterPort, SortPort {
   setFilter(filter: string): void {
     this.userFilter = filter;
     this.shown?.view.setFilter(this.wholeFilter());
-    this.showAnew();
+    this.resetLayout();
   }
 
   get fields(): readonly Field<never>[] {
@@ -104,50 +104,50 @@ export class RowList<R extends AnyRow> implements FilterPort, SortPort {
     return this.options.order.thenBy ?? 'newest';
   }
 
-  get order(): Order {
+  get order(): SortOrder {
     return this.userOrder;
   }
 
-  setOrder(order: Order): void {
+  setOrder(order: SortOrder): void {
     this.userOrder = order;
     this.shown?.view.setOrder(order);
-    this.showAnew();
+    this.resetLayout();
   }
 
   /** Renders the summary line, the column headings and the visible rows. */
-  body(area: Area, { empty, summary }: ListWords): readonly BodyLine[] {
+  body(area: ScreenArea, { empty, summary }: ListTexts): readonly BodyLine[] {
     this.height = Math.max(1, area.rows - 2);
     const rows = this.tableLines(area);
     const counted =
       this.userFilter === '' ? `${Math.max(0, rows.length - 1)} shown` : `${formatCount(this.view.size)} fit`;
-    const first = spread(summary(area.columns - counted.length - 1), counted, area.columns);
+    const first = alignLeftRight(summary(area.columns - counted.length - 1), counted, area.columns);
     if (rows.length > 0) return [first, ...rows];
     const why = this.userFilter === '' ? empty : `Nothing fits "${this.userFilter}". Esc clears the filter.`;
-    return [first, '', ...indented(why, area.columns)];
+    return [first, '', ...wrapIndented(why, area.columns)];
   }
 
   status(): Line {
     const { view, cursor } = this.opened();
-    const place = view.size === 0 ? '' : `   row ${formatCount(cursor.index + 1)} of ${formatCount(view.size)}`;
+    const position = view.size === 0 ? '' : `   row ${formatCount(cursor.index + 1)} of ${formatCount(view.size)}`;
     const error = this.filterError;
     const selected = cursor.selected;
     const pieces: Span[] = [
       span(`sort: ${this.orderText()}   filter: `),
       this.userFilter === '' ? span('-') : span(this.userFilter, 'accent'),
       ...(error === '' ? [] : [span(`  ${error}`, 'bad')]),
-      span(place),
+      span(position),
       ...(this.marks.size === 0 ? [] : [span(`   ${formatCount(this.marks.size)} marked`, 'accent')]),
     ];
     if (selected?.isGone !== true) return pieces;
     const { nameOf, table } = this.options;
-    const fate = table.get(selected.key) === undefined ? 'has ended' : 'does not fit the filter any more';
-    return [span(`? ${nameOf(selected.row)} ${fate}`, 'unknown'), span('   '), ...pieces];
+    const reason = table.get(selected.key) === undefined ? 'has ended' : 'does not fit the filter any more';
+    return [span(`? ${nameOf(selected.row)} ${reason}`, 'unknown'), span('   '), ...pieces];
   }
 
   /** Handles the movement, filter and sort keys common to all lists. Returns undefined for other keys. */
-  handleKey(key: KeyName, nowMs: number): readonly Effect[] | undefined {
+  handleKey(key: KeyName, nowMs: number): readonly ScreenEffect[] | undefined {
     const { cursor } = this.opened();
-    if (movement(cursor, key, this.height, nowMs)) return [];
+    if (handleMovementKey(cursor, key, this.height, nowMs)) return [];
     cursor.page(this.height, nowMs);
     switch (key) {
       case '/':
@@ -198,7 +198,7 @@ export class RowList<R extends AnyRow> implements FilterPort, SortPort {
     return this.shown;
   }
 
-  private showAnew(): void {
+  private resetLayout(): void {
     this.painter.reset();
     this.shown?.cursor.release();
   }
@@ -216,7 +216,7 @@ export class RowList<R extends AnyRow> implements FilterPort, SortPort {
   }
 
   /** Renders the heading and the visible rows. Returns no lines if there are no rows. */
-  private tableLines(area: Area): readonly BodyLine[] {
+  private tableLines(area: ScreenArea): readonly BodyLine[] {
     const page = this.opened().cursor.page(this.height, area.nowMs);
     if (page.items.length === 0) return [];
     const context: RowContext = {

@@ -5,86 +5,86 @@
 
 import { formatCount } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
-import type { ServicesNews, ServicesTopic } from '../../control/services-news.js';
+import type { ServicesUpdate, ServicesTopic } from '../../control/services-news.js';
 import type { AnyRow } from '../../model/table.js';
 import { sanitize } from '../../text/width.js';
-import { pagesLine } from './header.js';
+import { pageTabsLine } from './header.js';
 import type { Line } from './paint.js';
-import { FILTER, REVERSE, SORT } from './row-list.js';
+import { FILTER_HINT, REVERSE_HINT, SORT_HINT } from './row-list.js';
 import type {
-  Action,
-  Area,
+  MenuAction,
+  ScreenArea,
   BodyLine,
-  Effect,
-  FilterPort,
+  ScreenEffect,
+  Filterable,
   KeyHint,
   KeyName,
   Screen,
-  ScreenWorld,
-  SortPort,
-  Subject,
+  ScreenContext,
+  Sortable,
+  EntityRef,
 } from './screen.js';
 import { actionMenu } from './service-actions.js';
 import { openTask, type ServiceKind, showCommandOf } from './service-kinds.js';
-import { ServicesStanding } from './services-standing.js';
+import { ServicesConnectionStatus } from './services-standing.js';
 import { openShell } from './task-shell.js';
-import type { FactContext } from './thing-facts.js';
-import type { ToldList } from './told-list.js';
+import type { SummaryRenderContext } from './thing-facts.js';
+import type { ServiceRowList } from './told-list.js';
 
 /** Minimum number of lines reserved for the list below the summary. */
-const LEAST_BELOW = 6;
-export const NO_TASK = 'What is selected has no task.';
+const MIN_LIST_ROWS = 6;
+export const NO_TASK_MESSAGE = 'What is selected has no task.';
 
 export interface DetailPage {
   readonly name: string;
   /** Heading of the page's list. */
   readonly title: string;
   readonly empty: string;
-  readonly list: FilterPort &
-    SortPort &
-    Pick<ToldList<AnyRow>, 'body' | 'handleKey' | 'pause' | 'selected' | 'size' | 'status'>;
+  readonly list: Filterable &
+    Sortable &
+    Pick<ServiceRowList<AnyRow>, 'body' | 'handleKey' | 'pause' | 'selected' | 'size' | 'status'>;
 }
 
-export abstract class ServiceDetail<R extends AnyRow, Found extends { readonly row: R }> implements Screen {
+export abstract class ServiceDetailScreen<R extends AnyRow, Found extends { readonly row: R }> implements Screen {
   readonly topic: ServicesTopic;
   /** The screen's pages. The first one shows the summary above its list. */
   protected abstract readonly pages: readonly [DetailPage, ...DetailPage[]];
   protected abstract readonly rowsHelp: readonly KeyHint[];
-  private readonly standing = new ServicesStanding();
+  private readonly standing = new ServicesConnectionStatus();
   protected found: Found | undefined;
   private isGone = false;
   private pageName = '';
 
   constructor(
-    protected readonly world: ScreenWorld,
+    protected readonly world: ScreenContext,
     private readonly kind: ServiceKind<R>,
     private readonly id: string,
   ) {
     this.topic = { kind: kind.noun, id };
   }
 
-  protected abstract foundIn(news: ServicesNews): { readonly found: Found | undefined } | undefined;
+  protected abstract detailIn(update: ServicesUpdate): { readonly found: Found | undefined } | undefined;
   protected abstract fillLists(found: Found): void;
-  protected abstract factLines(found: Found, context: FactContext): readonly Line[];
+  protected abstract summaryLines(found: Found, context: SummaryRenderContext): readonly Line[];
   protected abstract idLines(found: Found): readonly string[];
   /** Returns the task key of the selected row, or an empty string if it has no task. */
   protected abstract selectedTask(): string;
-  protected abstract actions(found: Found): readonly Action[];
+  protected abstract actions(found: Found): readonly MenuAction[];
   /** Returns the prompt for stopping the selected row (`x`). Called only if changes are allowed. */
-  protected abstract askToEnd(found: Found): readonly Effect[];
+  protected abstract confirmStop(found: Found): readonly ScreenEffect[];
 
   /** Switches to the named page. An unknown name selects the first page. */
-  turnTo(page: string): void {
+  showPage(page: string): void {
     this.pageName = page;
   }
 
-  onServices(news: ServicesNews): void {
-    this.standing.take(news);
-    const told = this.foundIn(news);
-    if (told === undefined) return;
-    this.isGone = told.found === undefined;
-    this.found = told.found ?? this.found;
-    if (told.found !== undefined) this.fillLists(told.found);
+  onServices(update: ServicesUpdate): void {
+    this.standing.take(update);
+    const detail = this.detailIn(update);
+    if (detail === undefined) return;
+    this.isGone = detail.found === undefined;
+    this.found = detail.found ?? this.found;
+    if (detail.found !== undefined) this.fillLists(detail.found);
   }
 
   crumbs(): readonly string[] {
@@ -92,25 +92,25 @@ export abstract class ServiceDetail<R extends AnyRow, Found extends { readonly r
   }
 
   tabs(): Line {
-    return pagesLine(
+    return pageTabsLine(
       this.pages.map(({ name }) => name),
       this.page.name,
     );
   }
 
-  body(area: Area): readonly BodyLine[] {
+  body(area: ScreenArea): readonly BodyLine[] {
     const { found, isGone, page, standing, world } = this;
-    const trouble = standing.lines(area.columns);
+    const banner = standing.lines(area.columns);
     if (found === undefined)
-      return [...trouble, `  ${isGone ? `Nobody has ${this.id}, or you may not see it.` : standing.unknownText}`];
+      return [...banner, `  ${isGone ? `Nobody has ${this.id}, or you may not see it.` : standing.unknownText}`];
     const context = {
       now: world.model.masterTime(area.nowMs),
       unicode: world.theme.unicode,
       width: area.columns,
       isGone,
     };
-    const facts = page === this.pages[0] ? [...this.factLines(found, context), ''] : [];
-    const above = [...trouble, ...facts].slice(0, Math.max(1, area.rows - LEAST_BELOW));
+    const summaryLines = page === this.pages[0] ? [...this.summaryLines(found, context), ''] : [];
+    const above = [...banner, ...summaryLines].slice(0, Math.max(1, area.rows - MIN_LIST_ROWS));
     const summary = () => `${page.title} ${formatCount(page.list.size)}`;
     return [...above, ...page.list.body({ ...area, rows: area.rows - above.length }, { summary, empty: page.empty })];
   }
@@ -120,25 +120,25 @@ export abstract class ServiceDetail<R extends AnyRow, Found extends { readonly r
   }
 
   hints(): readonly KeyHint[] {
-    const acts = this.whyNotChange() === undefined ? [{ key: 'a', label: 'actions' }] : [];
+    const acts = this.changesDisabledReason() === undefined ? [{ key: 'a', label: 'actions' }] : [];
     return [
       { key: 'Esc', label: 'back' },
       ...acts,
       ...this.rowHints(),
       { key: 'Tab', label: 'next page' },
-      FILTER,
-      SORT,
+      FILTER_HINT,
+      SORT_HINT,
     ];
   }
 
-  handleKey(key: KeyName, area: Area): readonly Effect[] | undefined {
+  handleKey(key: KeyName, area: ScreenArea): readonly ScreenEffect[] | undefined {
     if (key === 'tab' || key === ']') return this.turnPage(1);
     if (key === 'shift-tab' || key === '[') return this.turnPage(-1);
     if (this.found === undefined) return undefined;
-    return this.page.list.handleKey(key, area.nowMs) ?? this.thingKey(key, this.found, area);
+    return this.page.list.handleKey(key, area.nowMs) ?? this.handleActionKey(key, this.found, area);
   }
 
-  subject(): Subject | undefined {
+  subject(): EntityRef | undefined {
     const key = this.selectedTask();
     return key === '' ? undefined : { table: 'tasks', key };
   }
@@ -154,17 +154,17 @@ export abstract class ServiceDetail<R extends AnyRow, Found extends { readonly r
       ...this.rowsHelp,
       { key: 'e', label: 'a shell in its task' },
       { key: 'i', label: 'ids and command in full' },
-      FILTER,
-      SORT,
-      REVERSE,
+      FILTER_HINT,
+      SORT_HINT,
+      REVERSE_HINT,
     ];
   }
 
-  filterPort(): FilterPort {
+  filterPort(): Filterable {
     return this.page.list;
   }
 
-  sortPort(): SortPort {
+  sortPort(): Sortable {
     return this.page.list;
   }
 
@@ -180,14 +180,14 @@ export abstract class ServiceDetail<R extends AnyRow, Found extends { readonly r
     return this.pages.find(({ name }) => name === this.pageName) ?? this.pages[0];
   }
 
-  protected whyNotChange(): string | undefined {
+  protected changesDisabledReason(): string | undefined {
     if (this.isGone) return `${this.id} is no more.`;
-    return this.world.whyNotChange() ?? this.standing.whyNotChange();
+    return this.world.changesDisabledReason() ?? this.standing.changesDisabledReason();
   }
 
   /** Returns the effects of `act` if changes are allowed, and otherwise a message with the reason. */
-  protected ifAllowed(act: () => readonly Effect[]): readonly Effect[] {
-    const why = this.whyNotChange();
+  protected ifAllowed(act: () => readonly ScreenEffect[]): readonly ScreenEffect[] {
+    const why = this.changesDisabledReason();
     return why === undefined ? act() : [{ kind: 'say', text: why, isBad: true }];
   }
 
@@ -199,21 +199,21 @@ export abstract class ServiceDetail<R extends AnyRow, Found extends { readonly r
     ];
   }
 
-  protected thingKey(key: KeyName, found: Found, area: Area): readonly Effect[] | undefined {
+  protected handleActionKey(key: KeyName, found: Found, area: ScreenArea): readonly ScreenEffect[] | undefined {
     const { kind, world } = this;
     const { row } = found;
     switch (key) {
       case 'enter':
       case 'l':
-        return [openTask(world, this.selectedTask(), key === 'l' ? 'Log' : 'Facts', NO_TASK)];
+        return [openTask(world, this.selectedTask(), key === 'l' ? 'Log' : 'Facts', NO_TASK_MESSAGE)];
       case 'e': {
         const task = world.model.tables.tasks.get(this.selectedTask());
-        return task === undefined ? [{ kind: 'say', text: NO_TASK }] : openShell(task, world);
+        return task === undefined ? [{ kind: 'say', text: NO_TASK_MESSAGE }] : openShell(task, world);
       }
       case 'a':
         return this.ifAllowed(() => [actionMenu(row.key, this.actions(found))]);
       case 'x':
-        return this.ifAllowed(() => this.askToEnd(found));
+        return this.ifAllowed(() => this.confirmStop(found));
       case 'w': {
         const note = this.page.list.selected?.row.note ?? '';
         const lines = kind.why(
@@ -230,9 +230,9 @@ export abstract class ServiceDetail<R extends AnyRow, Found extends { readonly r
     }
   }
 
-  private turnPage(step: number): readonly Effect[] {
+  private turnPage(step: number): readonly ScreenEffect[] {
     const { pages } = this;
-    this.turnTo(pages[(pages.indexOf(this.page) + step + pages.length) % pages.length]?.name ?? '');
+    this.showPage(pages[(pages.indexOf(this.page) + step + pages.length) % pages.length]?.name ?? '');
     return [];
   }
 }

@@ -8,50 +8,50 @@ import {
   formatTimeAndAge,
 } from '../../../base/text/format.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
-import { headOfApp, readyText, titleOfJob, whenAskedText } from '../../facts/app-words.js';
-import { glyphOf } from '../../facts/glyphs.js';
+import { appHeadline, readyInstancesText, titleOfJob, onDemandJobText } from '../../facts/app-words.js';
+import { severityGlyph } from '../../facts/glyphs.js';
 import type { Severity } from '../../facts/rows.js';
 import type { AppDetail, AppRow, JobDetail, JobRow } from '../../facts/service-rows.js';
 import { usageBar } from '../../text/bars.js';
-import { type Line, span, styleOf } from './paint.js';
-import type { FactContext } from './thing-facts.js';
-import { indented } from './wrap.js';
+import { type Line, span, severityStyle } from './paint.js';
+import type { SummaryRenderContext } from './thing-facts.js';
+import { wrapIndented } from './wrap.js';
 
 const BAR_CELLS = 20;
 
-export function appFactLines(
+export function appSummaryLines(
   { addresses, program, role, rollout, row }: AppDetail,
-  context: FactContext,
+  context: SummaryRenderContext,
 ): readonly Line[] {
   const { now, unicode, width } = context;
   const { changedAt, cpus, memMb, note, severity, wanted } = row;
   const progress = (done: number) =>
     `  ${usageBar(wanted === 0 ? 1 : done / wanted, BAR_CELLS, unicode)}  ${formatCount(done)} of ${formatCount(wanted)} done`;
   return [
-    headline(`${headOfApp(row).title}: ${readyText(row)}`, row.key, severity, context),
-    ...indented(note, width),
+    headline(`${appHeadline(row).title}: ${readyInstancesText(row)}`, row.key, severity, context),
+    ...wrapIndented(note, width),
     ...(rollout === null ? [] : [progress(rollout.done)]),
-    ...indented(failureText(row, now), width),
+    ...wrapIndented(failureText(row, now), width),
     `  runs ${program}`,
     `  each has ${formatScalar(cpus)} CPU, ${formatSize(memMb)}  role ${role}  changed ${formatTimeAndAge(changedAt, now)}`,
     ...(addresses.length === 0 ? [] : [`  addresses ${addresses.join(' ')}`]),
   ];
 }
 
-export function jobFactLines({ program, role, row }: JobDetail, context: FactContext): readonly Line[] {
+export function jobSummaryLines({ program, role, row }: JobDetail, context: SummaryRenderContext): readonly Line[] {
   const { now, width } = context;
   return [
     headline(titleOfJob(row), row.key, row.severity, context),
-    ...indented(nextText(row, now), width),
-    ...indented(row.schedule === '' ? '' : `schedule ${row.schedule}`, width),
+    ...wrapIndented(nextText(row, now), width),
+    ...wrapIndented(row.schedule === '' ? '' : `schedule ${row.schedule}`, width),
     `  runs ${program}`,
     `  role ${role}`,
   ];
 }
 
-function headline(text: string, name: string, severity: Severity, { isGone }: FactContext): Line {
+function headline(text: string, name: string, severity: Severity, { isGone }: SummaryRenderContext): Line {
   if (isGone) return [span(`? ${name} is no more; this is how it was last seen`, 'unknown')];
-  return [span(`${glyphOf(severity)} ${text}`, styleOf(severity))];
+  return [span(`${severityGlyph(severity)} ${text}`, severityStyle(severity))];
 }
 
 /** Describes the app's last failure. Empty if there was none. */
@@ -60,7 +60,7 @@ function failureText({ failure }: AppRow, now: number): string {
 }
 
 function nextText(row: JobRow, now: number): string {
-  return row.nextAt === null ? whenAskedText(row) : `It runs again in ${formatAge(row.nextAt - now)}.`;
+  return row.nextAt === null ? onDemandJobText(row) : `It runs again in ${formatAge(row.nextAt - now)}.`;
 }
 
 /** Returns the app's status note followed by its last failure. Empty if there is neither. */
@@ -69,8 +69,8 @@ export function appNote(row: AppRow, now: number): string {
 }
 
 /** Returns the lines that explain an app's state, for the `w` key. */
-export function whyApp(row: AppRow, now: number, more: readonly string[] = []): readonly string[] {
-  const lines = [`${headOfApp(row).title}: ${readyText(row)}.`, row.note, failureText(row, now), ...more];
+export function appExplanationLines(row: AppRow, now: number, more: readonly string[] = []): readonly string[] {
+  const lines = [`${appHeadline(row).title}: ${readyInstancesText(row)}.`, row.note, failureText(row, now), ...more];
   return [
     ...lines.filter((line) => line !== ''),
     '',
@@ -78,7 +78,7 @@ export function whyApp(row: AppRow, now: number, more: readonly string[] = []): 
   ];
 }
 
-export function whyJob(row: JobRow, now: number, more: readonly string[] = []): readonly string[] {
+export function jobExplanationLines(row: JobRow, now: number, more: readonly string[] = []): readonly string[] {
   const { key, last } = row;
   const since = last === null ? '' : `, ${formatAgeOf(last.at, now)} ago${last.note === '' ? '' : `: ${last.note}`}`;
   return [

@@ -1,13 +1,13 @@
 /** The app-specific and job-specific behaviour that the shared list and detail screens use. */
 import { shellCommand } from '../../../base/text/shell-word.js';
-import type { RowNews, ServicesNews } from '../../control/services-news.js';
-import { completeText, FIRST_APP, FIRST_JOB } from '../../facts/app-words.js';
+import type { RowsUpdate, ServicesUpdate } from '../../control/services-news.js';
+import { readyAppsText, EXAMPLE_APP_COMMAND, EXAMPLE_JOB_COMMAND } from '../../facts/app-words.js';
 import type { Field } from '../../facts/field.js';
 import { APP_FIELDS, JOB_FIELDS, type ListedApp, type ListedJob } from '../../facts/service-fields.js';
 import type { AnyRow } from '../../model/table.js';
-import type { Action, Effect, KeyHint, ScreenWorld } from './screen.js';
+import type { MenuAction, ScreenEffect, KeyHint, ScreenContext } from './screen.js';
 import { appActions, jobActions } from './service-actions.js';
-import { appNote, whyApp, whyJob } from './service-facts.js';
+import { appNote, appExplanationLines, jobExplanationLines } from './service-facts.js';
 
 export interface ServiceKind<R extends AnyRow> {
   readonly list: 'apps' | 'jobs';
@@ -20,7 +20,7 @@ export interface ServiceKind<R extends AnyRow> {
   /** Help entry for the `l` (log) key. */
   readonly log: KeyHint;
   /** Extracts this kind's rows from an update. Returns undefined if the update is of another kind. */
-  readonly rowsIn: (news: ServicesNews) => RowNews<R> | undefined;
+  readonly rowsIn: (update: ServicesUpdate) => RowsUpdate<R> | undefined;
   /** Returns the state under which a row is counted in the summary, or undefined to leave it out. */
   readonly stateOf: (row: R) => string | undefined;
   /** Returns a sentence that summarizes all rows. */
@@ -31,45 +31,45 @@ export interface ServiceKind<R extends AnyRow> {
   readonly noteOf: (row: R, now: number) => string;
   /** Returns the explanation for the `w` key. `more` is inserted before the final `mesoctl why` hint. */
   readonly why: (row: R, now: number, more?: readonly string[]) => readonly string[];
-  readonly actions: (row: R, world: ScreenWorld) => readonly Action[];
-  readonly openLog: (row: R, world: ScreenWorld) => Effect;
+  readonly actions: (row: R, context: ScreenContext) => readonly MenuAction[];
+  readonly openLog: (row: R, context: ScreenContext) => ScreenEffect;
 }
 
-export const APPS: ServiceKind<ListedApp> = {
+export const APP_KIND: ServiceKind<ListedApp> = {
   list: 'apps',
   noun: 'app',
   title: 'Apps',
   fields: APP_FIELDS,
-  empty: `No apps yet. Try one: ${FIRST_APP}`,
+  empty: `No apps yet. Try one: ${EXAMPLE_APP_COMMAND}`,
   log: { key: 'l', label: 'log of the last failure' },
-  rowsIn: (news) => (news.kind === 'apps' ? news : undefined),
+  rowsIn: (update) => (update.kind === 'apps' ? update : undefined),
   stateOf: ({ state }) => state,
   lead: (rows) =>
-    completeText({ total: rows.length, complete: rows.filter(({ ready, wanted }) => ready >= wanted).length }),
+    readyAppsText({ total: rows.length, complete: rows.filter(({ ready, wanted }) => ready >= wanted).length }),
   argumentOf: ({ key }) => key.slice(1),
   noteOf: appNote,
-  why: whyApp,
-  actions: (app, world) =>
-    appActions(app, world, { kind: 'open-service', topic: { kind: 'app', id: app.key }, page: 'Versions' }),
-  openLog: ({ failedTask, key }, world) =>
-    openTask(world, failedTask, 'Log', `No task of ${key} has failed. Each of its instances has a log.`),
+  why: appExplanationLines,
+  actions: (app, context) =>
+    appActions(app, context, { kind: 'open-service', topic: { kind: 'app', id: app.key }, page: 'Versions' }),
+  openLog: ({ failedTask, key }, context) =>
+    openTask(context, failedTask, 'Log', `No task of ${key} has failed. Each of its instances has a log.`),
 };
 
-export const JOBS: ServiceKind<ListedJob> = {
+export const JOB_KIND: ServiceKind<ListedJob> = {
   list: 'jobs',
   noun: 'job',
   title: 'Jobs',
   fields: JOB_FIELDS,
-  empty: `No jobs yet. Try one: ${FIRST_JOB}`,
+  empty: `No jobs yet. Try one: ${EXAMPLE_JOB_COMMAND}`,
   log: { key: 'l', label: 'log of the last run' },
-  rowsIn: (news) => (news.kind === 'jobs' ? news : undefined),
+  rowsIn: (update) => (update.kind === 'jobs' ? update : undefined),
   stateOf: ({ last }) => last?.state,
   argumentOf: ({ key }) => key,
   noteOf: ({ note }) => note,
-  why: whyJob,
-  actions: (job, world) => jobActions(job, job.last ?? undefined, world),
-  openLog: ({ key, last }, world) =>
-    openTask(world, last?.task ?? '', 'Log', last === null ? `${key} has not run yet.` : 'Its last run has no task.'),
+  why: jobExplanationLines,
+  actions: (job, context) => jobActions(job, job.last ?? undefined, context),
+  openLog: ({ key, last }, context) =>
+    openTask(context, last?.task ?? '', 'Log', last === null ? `${key} has not run yet.` : 'Its last run has no task.'),
 };
 
 export function showCommandOf<R extends AnyRow>({ argumentOf, noun }: ServiceKind<R>, row: R): string {
@@ -77,7 +77,7 @@ export function showCommandOf<R extends AnyRow>({ argumentOf, noun }: ServiceKin
 }
 
 /** Returns the effect that opens the task with row key `key`. If `key` is empty, shows the message `otherwise`. */
-export function openTask({ model }: ScreenWorld, key: string, tab: 'Facts' | 'Log', otherwise: string): Effect {
+export function openTask({ model }: ScreenContext, key: string, tab: 'Facts' | 'Log', otherwise: string): ScreenEffect {
   if (key === '') return { kind: 'say', text: otherwise };
   if (model.tables.tasks.get(key) === undefined) {
     const command = shellCommand(['mesoctl', 'task', 'logs', key.slice(key.indexOf('/') + 1)]);

@@ -2,68 +2,68 @@
 
 import { formatCount } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
-import type { ServicesNews, ServicesTopic } from '../../control/services-news.js';
-import { rankOf } from '../../facts/health.js';
+import type { ServicesUpdate, ServicesTopic } from '../../control/services-news.js';
+import { severityRank } from '../../facts/health.js';
 import type { Severity } from '../../facts/rows.js';
 import type { AnyRow } from '../../model/table.js';
 import { sanitize } from '../../text/width.js';
-import { pagesLine } from './header.js';
-import { type Line, type Span, span, spread, styleOf } from './paint.js';
-import { FILTER, PROBLEMS_FIRST, REVERSE, ROOMY_FROM, SORT } from './row-list.js';
-import type { Area, BodyLine, Effect, FilterPort, KeyHint, KeyName, Screen, ScreenWorld, SortPort } from './screen.js';
+import { pageTabsLine } from './header.js';
+import { type Line, type Span, span, alignLeftRight, severityStyle } from './paint.js';
+import { FILTER_HINT, PROBLEMS_FIRST, REVERSE_HINT, SPACER_MIN_ROWS, SORT_HINT } from './row-list.js';
+import type { ScreenArea, BodyLine, ScreenEffect, Filterable, KeyHint, KeyName, Screen, ScreenContext, Sortable } from './screen.js';
 import { actionMenu } from './service-actions.js';
 import { type ServiceKind, showCommandOf } from './service-kinds.js';
-import { ServicesStanding } from './services-standing.js';
-import { fitStates, stateCount } from './table-specs.js';
-import { ToldList } from './told-list.js';
-import { firstLines } from './wrap.js';
+import { ServicesConnectionStatus } from './services-standing.js';
+import { fitStateCounts, stateCount } from './table-specs.js';
+import { ServiceRowList } from './told-list.js';
+import { wrapIndentedTruncated } from './wrap.js';
 
 const NOTE_LINES = 2;
-const LEAD_FROM = 64;
+const LEAD_MIN_COLUMNS = 64;
 const OPEN: KeyHint = { key: 'Enter', label: 'open' };
 const ROW_KEYS: ReadonlySet<KeyName> = new Set(['enter', 'a', 'x', 'l', 'w', 'i']);
 
 export class ServicesScreen<R extends AnyRow> implements Screen {
   readonly topic: ServicesTopic;
-  private readonly list: ToldList<R>;
-  private readonly standing = new ServicesStanding();
+  private readonly list: ServiceRowList<R>;
+  private readonly standing = new ServicesConnectionStatus();
   /** Summary of all rows. Computed once per update instead of once per frame. */
   private totals: { readonly lead: string; readonly states: readonly Span[] } = { lead: '', states: [] };
 
   constructor(
-    private readonly world: ScreenWorld,
+    private readonly world: ScreenContext,
     private readonly kind: ServiceKind<R>,
   ) {
     this.topic = { kind: kind.list };
-    this.list = new ToldList(world, {
+    this.list = new ServiceRowList(world, {
       fields: kind.fields,
       nameOf: ({ key }) => key,
       order: { ...PROBLEMS_FIRST, thenBy: 'by name' },
     });
   }
 
-  onServices(news: ServicesNews): void {
-    this.standing.take(news);
-    const told = this.kind.rowsIn(news);
-    if (told === undefined) return;
-    this.list.take(told);
+  onServices(update: ServicesUpdate): void {
+    this.standing.take(update);
+    const rowsUpdate = this.kind.rowsIn(update);
+    if (rowsUpdate === undefined) return;
+    this.list.take(rowsUpdate);
     const rows = [...this.list.rows];
     const lead = rows.length === 0 ? undefined : this.kind.lead?.(rows);
     this.totals = { lead: lead ?? '', states: stateCounts(rows, this.kind.stateOf) };
   }
 
-  body(area: Area): readonly BodyLine[] {
+  body(area: ScreenArea): readonly BodyLine[] {
     const { columns } = area;
     const { kind, list, standing, totals } = this;
-    const isRoomy = area.rows >= ROOMY_FROM;
-    const pages = spread(pagesLine(['Apps', 'Jobs'], kind.title), columns < LEAD_FROM ? '' : totals.lead, columns);
-    const above = [...(isRoomy ? [pages] : []), ...standing.lines(columns)];
+    const isTall = area.rows >= SPACER_MIN_ROWS;
+    const pages = alignLeftRight(pageTabsLine(['Apps', 'Jobs'], kind.title), columns < LEAD_MIN_COLUMNS ? '' : totals.lead, columns);
+    const above = [...(isTall ? [pages] : []), ...standing.lines(columns)];
     if (!standing.isKnown) return [...above, '', `  ${standing.unknownText}`];
-    const rows = area.rows - above.length - (isRoomy ? NOTE_LINES : 0);
+    const rows = area.rows - above.length - (isTall ? NOTE_LINES : 0);
     const title = `${kind.title} ${formatCount(list.size)}`;
-    const summary = (room: number) => [title, ...fitStates(totals.states, room - title.length)];
+    const summary = (maxWidth: number) => [title, ...fitStateCounts(totals.states, maxWidth - title.length)];
     const lines = list.body({ ...area, rows }, { summary, empty: kind.empty });
-    if (!isRoomy) return [...above, ...lines];
+    if (!isTall) return [...above, ...lines];
     return [...above, ...lines, ...Array.from({ length: rows - lines.length }, () => ''), ...this.noteLines(area)];
   }
 
@@ -72,14 +72,14 @@ export class ServicesScreen<R extends AnyRow> implements Screen {
   }
 
   hints(): readonly KeyHint[] {
-    const acts = this.whyNotChange() === undefined ? [{ key: 'a', label: 'actions' }] : [];
+    const acts = this.changesDisabledReason() === undefined ? [{ key: 'a', label: 'actions' }] : [];
     const other = { key: '8', label: this.other };
     return this.standing.isKnown
-      ? [FILTER, SORT, OPEN, ...acts, other, { key: 'w', label: 'why' }, { key: 'l', label: 'log' }]
+      ? [FILTER_HINT, SORT_HINT, OPEN, ...acts, other, { key: 'w', label: 'why' }, { key: 'l', label: 'log' }]
       : [other];
   }
 
-  handleKey(key: KeyName, area: Area): readonly Effect[] | undefined {
+  handleKey(key: KeyName, area: ScreenArea): readonly ScreenEffect[] | undefined {
     if (key === '8' || key === '[' || key === ']') return [{ kind: 'go', screen: this.other }];
     const effects = this.list.handleKey(key, area.nowMs);
     if (effects !== undefined || !ROW_KEYS.has(key)) return effects;
@@ -102,9 +102,9 @@ export class ServicesScreen<R extends AnyRow> implements Screen {
     const { log, noun } = this.kind;
     return [
       { key: '8 [ ]', label: this.other },
-      FILTER,
-      SORT,
-      REVERSE,
+      FILTER_HINT,
+      SORT_HINT,
+      REVERSE_HINT,
       OPEN,
       { key: 'a', label: `what may be done to the ${noun} (each asks first)` },
       { key: 'x', label: `delete the ${noun} (asks first)` },
@@ -112,11 +112,11 @@ export class ServicesScreen<R extends AnyRow> implements Screen {
     ];
   }
 
-  filterPort(): FilterPort {
+  filterPort(): Filterable {
     return this.list;
   }
 
-  sortPort(): SortPort {
+  sortPort(): Sortable {
     return this.list;
   }
 
@@ -132,24 +132,24 @@ export class ServicesScreen<R extends AnyRow> implements Screen {
     return this.kind.list === 'apps' ? 'jobs' : 'apps';
   }
 
-  private whyNotChange(): string | undefined {
-    return this.world.whyNotChange() ?? this.standing.whyNotChange();
+  private changesDisabledReason(): string | undefined {
+    return this.world.changesDisabledReason() ?? this.standing.changesDisabledReason();
   }
 
-  private noteLines({ columns, nowMs }: Area): readonly Line[] {
+  private noteLines({ columns, nowMs }: ScreenArea): readonly Line[] {
     const row = this.list.selected?.row;
     if (row === undefined) return [];
     const note = this.kind.noteOf(row, this.world.model.masterTime(nowMs));
-    return firstLines(note, columns, NOTE_LINES).map((line) => [span(line, styleOf(row.severity))]);
+    return wrapIndentedTruncated(note, columns, NOTE_LINES).map((line) => [span(line, severityStyle(row.severity))]);
   }
 
-  private rowKey(key: KeyName, row: R, now: number): Effect {
+  private rowKey(key: KeyName, row: R, now: number): ScreenEffect {
     const { kind, world } = this;
     if (key === 'enter') return { kind: 'open-service', topic: { kind: kind.noun, id: row.key } };
     if (key === 'l') return kind.openLog(row, world);
     if (key === 'w') return { kind: 'show', title: `Why: ${sanitize(row.key)}`, lines: kind.why(row, now) };
     if (key === 'i') return { kind: 'show', title: 'Ids in full', lines: [`${kind.noun}        ${row.key}`] };
-    const why = this.whyNotChange();
+    const why = this.changesDisabledReason();
     if (why !== undefined) return { kind: 'say', text: why, isBad: true };
     const actions = kind.actions(row, world);
     return (
@@ -169,6 +169,6 @@ function stateCounts<R extends AnyRow>(rows: readonly R[], stateOf: (row: R) => 
     else known.count += 1;
   }
   return [...counts]
-    .sort(([a, ofA], [b, ofB]) => rankOf(ofB.severity) - rankOf(ofA.severity) || (a < b ? -1 : 1))
+    .sort(([a, ofA], [b, ofB]) => severityRank(ofB.severity) - severityRank(ofA.severity) || (a < b ? -1 : 1))
     .flatMap(([state, { count, severity }]) => stateCount(state, count, severity === 'bad'));
 }

@@ -3,15 +3,15 @@
  * data and disable changes.
  */
 
-import type { ServicesNews } from '../../control/services-news.js';
-import { NO_SERVICES, START_SERVICES } from '../../facts/app-words.js';
+import type { ServicesUpdate } from '../../control/services-news.js';
+import { NO_SERVICES_MESSAGE, START_SERVICES_COMMAND } from '../../facts/app-words.js';
 import { sanitize } from '../../text/width.js';
 import { type Line, span } from './paint.js';
 import { wrapWords } from './wrap.js';
 
-const MOST_LINES = 3;
+const MAX_LINES = 3;
 
-export class ServicesStanding {
+export class ServicesConnectionStatus {
   private trouble = '';
   private isSlow = false;
   private hasAnswer = false;
@@ -26,12 +26,12 @@ export class ServicesStanding {
     return this.trouble === '' && !this.isSlow ? 'Asking the services.' : '';
   }
 
-  take(news: ServicesNews): void {
-    this.isSlow = news.kind === 'slow';
+  take(update: ServicesUpdate): void {
+    this.isSlow = update.kind === 'slow';
     if (this.isSlow) return;
-    if (news.kind === 'failed') this.trouble = `The services could not be asked: ${sanitize(news.reason)}`;
-    else if (news.kind === 'none')
-      this.trouble = this.hasAnswer ? 'Nothing runs apps in this cluster now.' : `${NO_SERVICES}\n${START_SERVICES}`;
+    if (update.kind === 'failed') this.trouble = `The services could not be asked: ${sanitize(update.reason)}`;
+    else if (update.kind === 'none')
+      this.trouble = this.hasAnswer ? 'Nothing runs apps in this cluster now.' : `${NO_SERVICES_MESSAGE}\n${START_SERVICES_COMMAND}`;
     else {
       this.trouble = '';
       this.hasAnswer = true;
@@ -39,7 +39,7 @@ export class ServicesStanding {
   }
 
   /** Returns the reason why changes are currently disabled, or undefined if they are allowed. */
-  whyNotChange(): string | undefined {
+  changesDisabledReason(): string | undefined {
     return this.trouble === '' ? undefined : 'Not while the services do not answer. r asks them now.';
   }
 
@@ -49,7 +49,7 @@ export class ServicesStanding {
     const lines = this.trouble
       .split('\n')
       .flatMap((text) => wrapWords(text, Math.max(1, columns - 2)))
-      .slice(0, MOST_LINES);
+      .slice(0, MAX_LINES);
     const all = this.hasAnswer ? [...lines, 'Below is what they said last.'] : lines;
     return all.map((line, index) => [span(`${index === 0 ? '?' : ' '} ${line}`, 'unknown')]);
   }

@@ -4,14 +4,14 @@
  */
 import type { Column, RowContext } from '../../facts/field.js';
 import { COLUMN_GAP, type FittedColumn, fitColumns } from '../../facts/fit.js';
-import { glyphOf } from '../../facts/glyphs.js';
+import { severityGlyph } from '../../facts/glyphs.js';
 import type { Severity } from '../../facts/rows.js';
-import { cutEnd, cutMiddle, padEndTo, padStartTo, widthOf } from '../../text/width.js';
-import { type Palette, paintReverse, type Style, styleOf } from './paint.js';
+import { truncateEnd, truncateMiddle, padEndTo, padStartTo, displayWidth } from '../../text/width.js';
+import { type Palette, paintReverse, type Style, severityStyle } from './paint.js';
 
 /** Width of the left margin, which holds the severity glyph and the selection marker. */
-export const GUTTER = 2;
-const WIDE_FROM = 100;
+export const GUTTER_WIDTH = 2;
+const WIDE_MIN_COLUMNS = 100;
 
 export interface PaintedRow<R> {
   readonly row: R;
@@ -59,7 +59,7 @@ export class TablePainter<R extends object> {
     this.fit(texts, width);
     const heading = this.fitted.map(({ column, width: cells }) => padCell(column.heading, cells, column));
     return [
-      cutEnd(`${' '.repeat(GUTTER)}${heading.join(' '.repeat(COLUMN_GAP))}`, width).trimEnd(),
+      truncateEnd(`${' '.repeat(GUTTER_WIDTH)}${heading.join(' '.repeat(COLUMN_GAP))}`, width).trimEnd(),
       ...rows.map((row, index) => this.paintRow(row, texts[index] ?? [], width)),
     ];
   }
@@ -79,7 +79,7 @@ export class TablePainter<R extends object> {
     this.columns.forEach((column, index) => {
       let widest = this.natural.get(column.key) ?? 0;
       const before = widest;
-      for (const row of texts) widest = Math.max(widest, widthOf(row[index] ?? ''));
+      for (const row of texts) widest = Math.max(widest, displayWidth(row[index] ?? ''));
       if (widest > before) {
         this.natural.set(column.key, widest);
         hasGrown = true;
@@ -90,8 +90,8 @@ export class TablePainter<R extends object> {
     this.layout++;
     this.fitted = fitColumns(this.columns, {
       natural: this.natural,
-      available: Math.max(1, width - GUTTER),
-      withWide: width >= WIDE_FROM,
+      available: Math.max(1, width - GUTTER_WIDTH),
+      withWide: width >= WIDE_MIN_COLUMNS,
     });
   }
 
@@ -108,16 +108,16 @@ export class TablePainter<R extends object> {
 
   private makeLine(painted: PaintedRow<R>, texts: readonly string[], width: number): string {
     const severity = painted.isGone ? 'unknown' : painted.severity;
-    const style = styleOf(severity);
+    const style = severityStyle(severity);
     const goneColumn = painted.isGone
       ? (this.fitted.find(({ column }) => column.isState === true) ?? this.fitted.at(-1))?.column
       : undefined;
-    const cells = this.fitted.map(({ column, width: room }) => {
+    const cells = this.fitted.map(({ column, width: cellWidth }) => {
       const text = column === goneColumn ? 'ended' : (texts[this.columns.indexOf(column)] ?? '');
       const cellStyle: Style = column.isState === true || column === goneColumn ? style : 'plain';
-      return { text: padCell(text, room, column), style: cellStyle };
+      return { text: padCell(text, cellWidth, column), style: cellStyle };
     });
-    const gutter = `${glyphOf(severity)}${markOf(painted)}`;
+    const gutter = `${severityGlyph(severity)}${markOf(painted)}`;
     const gap = ' '.repeat(COLUMN_GAP);
     if (painted.isSelected) return paintReverse(gutter + cells.map(({ text }) => text).join(gap), width, this.palette);
     const line = cells.map(({ text, style: cellStyle }) => this.palette.paint(text, cellStyle)).join(gap);
@@ -132,6 +132,6 @@ function markOf(painted: { readonly isSelected: boolean; readonly isMarked: bool
 }
 
 function padCell<R>(text: string, width: number, column: Column<R>): string {
-  const cut = widthOf(text) <= width ? text : column.isProse === true ? cutEnd(text, width) : cutMiddle(text, width);
+  const cut = displayWidth(text) <= width ? text : column.isProse === true ? truncateEnd(text, width) : truncateMiddle(text, width);
   return column.align === 'right' ? padStartTo(cut, width) : padEndTo(cut, width);
 }

@@ -2,12 +2,12 @@
 
 import { formatCount, formatPercent, shortId } from '../../../base/text/format.js';
 import type { FrameworkRow, RoleRow, RowOf, TableName } from '../../facts/rows.js';
-import { taskStateWord } from '../../facts/task.js';
-import type { ClusterModel, History, SortedView, Totals } from '../../model/cluster-model.js';
+import { taskStateLabel } from '../../facts/task.js';
+import type { ClusterModel, ClusterHistory, SortedView, ClusterTotals } from '../../model/cluster-model.js';
 import { sanitize } from '../../text/width.js';
 import { type Line, type Span, span, widthOfLine } from './paint.js';
-import { FILTER, SORT } from './row-list.js';
-import type { KeyHint, ScreenWorld } from './screen.js';
+import { FILTER_HINT, SORT_HINT } from './row-list.js';
+import type { KeyHint, ScreenContext } from './screen.js';
 
 /** Inputs of a summary line: the list's own view, and (`holders`) frameworks sorted by outstanding offers. */
 export interface SummaryViews<R> {
@@ -22,7 +22,7 @@ export interface TableSpec<Name extends TableName> {
   readonly empty: string;
   readonly hints: readonly KeyHint[];
   /** Renders the part of the summary line that follows the title and the row count. */
-  readonly summary: (world: ScreenWorld, views: SummaryViews<RowOf[Name]>) => readonly Span[];
+  readonly summary: (context: ScreenContext, views: SummaryViews<RowOf[Name]>) => readonly Span[];
   /** Returns a row's name for messages and confirmation prompts. */
   readonly nameOf: (row: RowOf[Name]) => string;
 }
@@ -35,8 +35,8 @@ export const AGENT_SPEC: TableSpec<'agents'> = {
   table: 'agents',
   title: 'Agents',
   empty: 'No agent has registered. On each machine: mesoctl agent start --master HOST:5050',
-  hints: [FILTER, SORT, OPEN, TASKS, { key: 'o', label: 'offers' }],
-  summary: ({ model }) => agentStates(model.totals, ['ACTIVE', ...ODD_AGENT_STATES]),
+  hints: [FILTER_HINT, SORT_HINT, OPEN, TASKS, { key: 'o', label: 'offers' }],
+  summary: ({ model }) => agentStates(model.totals, ['ACTIVE', ...INACTIVE_AGENT_STATES]),
   nameOf: ({ agent }) => sanitize(agent.hostname ?? shortId(agent.agent_id.value)),
 };
 
@@ -44,7 +44,7 @@ export const FRAMEWORK_SPEC: TableSpec<'frameworks'> = {
   table: 'frameworks',
   title: 'Frameworks',
   empty: 'No framework is registered. Start one: mesoctl task launch -- sleep 60',
-  hints: [FILTER, SORT, OPEN, { key: 'w', label: 'why no offers' }, { key: 'o', label: 'offers' }, TASKS],
+  hints: [FILTER_HINT, SORT_HINT, OPEN, { key: 'w', label: 'why no offers' }, { key: 'o', label: 'offers' }, TASKS],
   summary: ({ model }) => frameworkStates(model.totals),
   nameOf: ({ framework }) => sanitize(framework.name ?? shortId(framework.framework_id.value)),
 };
@@ -53,7 +53,7 @@ export const OFFER_SPEC: TableSpec<'offers'> = {
   table: 'offers',
   title: 'Offers',
   empty: 'No framework holds an offer now.',
-  hints: [FILTER, SORT, { key: 'f', label: 'by framework' }, { key: 'a', label: 'by agent' }, OPEN],
+  hints: [FILTER_HINT, SORT_HINT, { key: 'f', label: 'by framework' }, { key: 'a', label: 'by agent' }, OPEN],
   summary: ({ model }, { holders }) => [...heldBy(holders), ...acceptedPart(model.history)],
   nameOf: ({ offer }) => sanitize(shortId(offer.offer_id.value)),
 };
@@ -63,8 +63,8 @@ export const TASK_SPEC: TableSpec<'tasks'> = {
   title: 'Tasks',
   empty: 'No task runs. Start one: mesoctl task launch -- sleep 60',
   hints: [
-    FILTER,
-    SORT,
+    FILTER_HINT,
+    SORT_HINT,
     OPEN,
     { key: 'l', label: 'log' },
     WHY,
@@ -82,15 +82,15 @@ export const ROLE_SPEC: TableSpec<'roles'> = {
   table: 'roles',
   title: 'Roles',
   empty: 'No role is in use.',
-  hints: [OPEN, WHY, TASKS, FILTER, SORT],
+  hints: [OPEN, WHY, TASKS, FILTER_HINT, SORT_HINT],
   summary: (_, { rows }) => quotaUse(rows),
   nameOf: ({ role }) => sanitize(role.name),
 };
 
-const ODD_AGENT_STATES = ['DRAINING', 'DRAINED', 'DEACTIVATED', 'DISCONNECTED', 'RECOVERED', 'UNREACHABLE'] as const;
+const INACTIVE_AGENT_STATES = ['DRAINING', 'DRAINED', 'DEACTIVATED', 'DISCONNECTED', 'RECOVERED', 'UNREACHABLE'] as const;
 
 /** Renders agent counts per state: `  active 994  draining 3  ! unreachable 1`. Omits zeros, except for active. */
-export function agentStates(totals: Totals, states: readonly ('ACTIVE' | (typeof ODD_AGENT_STATES)[number])[]) {
+export function agentStates(totals: ClusterTotals, states: readonly ('ACTIVE' | (typeof INACTIVE_AGENT_STATES)[number])[]) {
   return states.flatMap((state): Span[] => {
     const count = totals.agents.get(state) ?? 0;
     if (count === 0 && state !== 'ACTIVE') return [];
@@ -99,18 +99,18 @@ export function agentStates(totals: Totals, states: readonly ('ACTIVE' | (typeof
   });
 }
 
-export function allAgentStates(totals: Totals): readonly Span[] {
-  return agentStates(totals, ['ACTIVE', ...ODD_AGENT_STATES]);
+export function allAgentStates(totals: ClusterTotals): readonly Span[] {
+  return agentStates(totals, ['ACTIVE', ...INACTIVE_AGENT_STATES]);
 }
 
 /** Renders task counts, starting with the states in `first`: `  running 97,882  staging 377  ! unreachable 31`. */
-export function taskStates(totals: Totals, first: readonly string[]): readonly Span[] {
+export function taskStates(totals: ClusterTotals, first: readonly string[]): readonly Span[] {
   const others = [...totals.tasks.keys()].filter((state) => state !== 'TASK_UNREACHABLE' && !first.includes(state));
   const inOrder = [...first, ...others, 'TASK_UNREACHABLE'];
   return inOrder.flatMap((state) => {
     const count = totals.tasks.get(state) ?? 0;
     if (count === 0 && state !== 'TASK_RUNNING') return [];
-    return stateCount(taskStateWord(state).toLowerCase(), count, state === 'TASK_UNREACHABLE');
+    return stateCount(taskStateLabel(state).toLowerCase(), count, state === 'TASK_UNREACHABLE');
   });
 }
 
@@ -122,12 +122,12 @@ function ended({ tables, totals }: ClusterModel): readonly Span[] {
 
 /** Renders the frameworks with the most outstanding offers: `   held: spark 140  jobs 60`. */
 function heldBy(holders: SortedView<FrameworkRow> | undefined): readonly Span[] {
-  const most = (holders?.window(0, NAMED_HOLDERS) ?? []).filter(({ usage }) => (usage.offers ?? 0) > 0);
-  const words = most.map((row) => `${FRAMEWORK_SPEC.nameOf(row)} ${formatCount(row.usage.offers ?? 0)}`);
+  const top = (holders?.window(0, MAX_NAMED_FRAMEWORKS) ?? []).filter(({ usage }) => (usage.offers ?? 0) > 0);
+  const words = top.map((row) => `${FRAMEWORK_SPEC.nameOf(row)} ${formatCount(row.usage.offers ?? 0)}`);
   return words.length === 0 ? [] : [span(`   held: ${words.join('  ')}`)];
 }
 
-function acceptedPart({ last5Minutes: { accepted, declined } }: History): readonly Span[] {
+function acceptedPart({ last5Minutes: { accepted, declined } }: ClusterHistory): readonly Span[] {
   const answered = accepted + declined;
   return answered === 0 ? [] : [span(`   accepted ${formatPercent(accepted, answered)}`)];
 }
@@ -135,13 +135,13 @@ function acceptedPart({ last5Minutes: { accepted, declined } }: History): readon
 /** Renders the roles closest to their CPU limits: `   quota use: web 83% of cpu limit, dev 87%`. */
 function quotaUse(rows: SortedView<RoleRow>): readonly Span[] {
   const parts = rows
-    .window(0, LOOKED_AT_ROLES)
+    .window(0, MAX_SCANNED_ROLES)
     .flatMap(({ role }) => {
       const limit = role.limit?.cpus ?? 0;
       return limit <= 0 ? [] : [{ name: sanitize(role.name), part: (role.allocated?.cpus ?? 0) / limit }];
     })
     .sort((a, b) => b.part - a.part)
-    .slice(0, NAMED_QUOTAS);
+    .slice(0, MAX_NAMED_QUOTAS);
   if (parts.length === 0) return [];
   const words = parts.map(
     ({ name, part }, index) => `${name} ${formatPercent(part)}${index === 0 ? ' of cpu limit' : ''}`,
@@ -149,12 +149,12 @@ function quotaUse(rows: SortedView<RoleRow>): readonly Span[] {
   return [span(`   quota use: ${words.join(', ')}`)];
 }
 
-const NAMED_HOLDERS = 3;
-const NAMED_QUOTAS = 2;
+const MAX_NAMED_FRAMEWORKS = 3;
+const MAX_NAMED_QUOTAS = 2;
 /** Maximum number of roles scanned per frame. */
-const LOOKED_AT_ROLES = 200;
+const MAX_SCANNED_ROLES = 200;
 
-function frameworkStates(totals: Totals): readonly Span[] {
+function frameworkStates(totals: ClusterTotals): readonly Span[] {
   return (['ACTIVE', 'RECOVERED', 'REMOVING', 'COMPLETED', 'DISCONNECTED'] as const).flatMap((state) => {
     const count = totals.frameworks.get(state) ?? 0;
     return count === 0 ? [] : stateCount(state.toLowerCase(), count, state === 'DISCONNECTED');
@@ -165,10 +165,10 @@ export function stateCount(word: string, count: number, isBad: boolean): Span[] 
   return [isBad ? span(`  ! ${word} ${formatCount(count)}`, 'bad') : span(`  ${word} ${formatCount(count)}`)];
 }
 
-/** Drops state counts from the end until the rest fit in `room` cells. Problem states are kept. */
-export function fitStates(states: readonly Span[], room: number): readonly Span[] {
+/** Drops state counts from the end until the rest fit in `maxWidth` cells. Problem states are kept. */
+export function fitStateCounts(states: readonly Span[], maxWidth: number): readonly Span[] {
   const kept = [...states];
-  while (widthOfLine(kept) > room) {
+  while (widthOfLine(kept) > maxWidth) {
     const last = kept.findLastIndex(({ style }) => style === 'plain');
     if (last < 0) break;
     kept.splice(last, 1);
@@ -176,15 +176,15 @@ export function fitStates(states: readonly Span[], room: number): readonly Span[
   return kept;
 }
 
-/** Renders a table's summary line, such as `Agents 1,000  active 994 ...`, within `room` cells. */
+/** Renders a table's summary line, such as `Agents 1,000  active 994 ...`, within `maxWidth` cells. */
 export function summaryLine<Name extends TableName>(
   spec: TableSpec<Name>,
-  world: ScreenWorld,
-  room: number,
+  context: ScreenContext,
+  maxWidth: number,
   views: SummaryViews<RowOf[Name]>,
 ): Line {
-  const { model } = world;
+  const { model } = context;
   const count = spec.table === 'tasks' ? model.totals.taskCount : model.tables[spec.table].size;
   const title = `${spec.title} ${formatCount(count)}`;
-  return [title, ...fitStates(spec.summary(world, views), room - title.length)];
+  return [title, ...fitStateCounts(spec.summary(context, views), maxWidth - title.length)];
 }

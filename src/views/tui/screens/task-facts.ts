@@ -12,16 +12,16 @@ import {
 } from '../../../base/text/format.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { ContainerUsage } from '../../control/wish.js';
-import { glyphOf } from '../../facts/glyphs.js';
-import { isBadEnd } from '../../facts/health.js';
+import { severityGlyph } from '../../facts/glyphs.js';
+import { isTaskFailure } from '../../facts/health.js';
 import type { EventRow, TaskRow } from '../../facts/rows.js';
-import { portsAtAddress, publishedText, taskStateWord } from '../../facts/task.js';
+import { portsAtAddress, publishedPortsText, taskStateLabel } from '../../facts/task.js';
 import { usageBar } from '../../text/bars.js';
 import { padEndTo, padStartTo, sanitize } from '../../text/width.js';
-import { type Line, span, styleOf } from './paint.js';
-import { indented, wrapWords } from './wrap.js';
+import { type Line, span, severityStyle } from './paint.js';
+import { wrapIndented, wrapWords } from './wrap.js';
 
-export interface TaskFacts {
+export interface TaskDisplayData {
   readonly row: TaskRow;
   /** Whether the master has removed the task. If so, `row` is its last known state. */
   readonly isGone: boolean;
@@ -34,12 +34,12 @@ export interface TaskFacts {
 const MESSAGE_LINES = 3;
 
 /** Renders a task's summary: a headline (`! FAILED 12s ago: out of memory`), then placement, timing and resources. */
-export function taskFactLines(facts: TaskFacts, width: number): readonly Line[] {
-  const { row } = facts;
+export function taskSummaryLines(data: TaskDisplayData, width: number): readonly Line[] {
+  const { row } = data;
   const { task } = row;
   const agent = task.agent_id === undefined ? '' : shortId(task.agent_id.value);
   const place = row.hostname === '' ? agent : `${row.hostname} (${agent})`;
-  const published = publishedText(task, row.hostname);
+  const published = publishedPortsText(task, row.hostname);
   const about = [
     place === '' ? '' : `agent ${place}`,
     task.role === undefined ? '' : `role ${task.role}`,
@@ -49,18 +49,18 @@ export function taskFactLines(facts: TaskFacts, width: number): readonly Line[] 
     published === undefined ? '' : `published ${published}`,
   ];
   return [
-    ...headline(facts, width),
+    ...headline(data, width),
     ...(task.reason === undefined ? [] : [`  ${task.reason}`]),
-    ...indented(about.filter((word) => word !== '').join('  '), width),
-    ...indented(ranText(facts), width),
-    ...indented(timeline(facts), width),
-    ...indented(resourceWords(facts), width),
+    ...wrapIndented(about.filter((word) => word !== '').join('  '), width),
+    ...wrapIndented(ranText(data), width),
+    ...wrapIndented(timeline(data), width),
+    ...wrapIndented(resourceText(data), width),
   ];
 }
 
-function headline({ row, isGone, now }: TaskFacts, width: number): readonly Line[] {
+function headline({ row, isGone, now }: TaskDisplayData, width: number): readonly Line[] {
   const { task, severity, note } = row;
-  const state = taskStateWord(task.state);
+  const state = taskStateLabel(task.state);
   const isRunning = task.state === 'TASK_RUNNING';
   const since = isRunning ? `for ${formatAgeOf(task.since, now)}` : `${formatAgeOf(task.since, now)} ago`;
   const health = task.healthy === undefined ? '' : task.healthy ? ', healthy' : ', unhealthy';
@@ -68,11 +68,11 @@ function headline({ row, isGone, now }: TaskFacts, width: number): readonly Line
   const text = `${state} ${since}${health}${cause === '' ? '' : `: ${cause}`}${isGone ? '  (forgotten by the master)' : ''}`;
   const lines = wrapWords(sanitize(text), Math.max(1, width - 2)).slice(0, MESSAGE_LINES);
   return lines.map(
-    (line, index): Line => [span(`${index === 0 ? glyphOf(severity) : ' '} ${line}`, styleOf(severity))],
+    (line, index): Line => [span(`${index === 0 ? severityGlyph(severity) : ' '} ${line}`, severityStyle(severity))],
   );
 }
 
-function ranText({ row, now }: TaskFacts): string {
+function ranText({ row, now }: TaskDisplayData): string {
   const { task } = row;
   if (task.launched_at === undefined) return '';
   if (task.place !== 'COMPLETED' || task.since === undefined)
@@ -83,18 +83,18 @@ function ranText({ row, now }: TaskFacts): string {
 const CLOSE_S = 60;
 
 /** Formats the state transitions: `STAGING 10:50:07 > STARTING +1.1s > RUNNING +0.3s > FAILED 14:02:19`. */
-function timeline({ row, detail }: TaskFacts): string {
+function timeline({ row, detail }: TaskDisplayData): string {
   const statuses = inOrder(detail?.statuses);
   if (statuses.length === 0) return '';
   const { launched_at } = row.task;
-  const isStagingTold = launched_at === undefined || statuses[0]?.state === 'TASK_STAGING';
-  let before = isStagingTold ? undefined : launched_at;
-  const first = isStagingTold ? [] : [`STAGING ${formatClock(launched_at ?? 0)}`];
+  const omitStaging = launched_at === undefined || statuses[0]?.state === 'TASK_STAGING';
+  let before = omitStaging ? undefined : launched_at;
+  const first = omitStaging ? [] : [`STAGING ${formatClock(launched_at ?? 0)}`];
   const steps = statuses.map(({ state, timestamp }) => {
     const delta = before === undefined || timestamp === undefined ? undefined : timestamp - before;
     before = timestamp;
     const when = delta !== undefined && delta < CLOSE_S ? `+${formatSpan(1000 * delta)}` : formatClock(timestamp ?? 0);
-    return `${taskStateWord(state)} ${when}`;
+    return `${taskStateLabel(state)} ${when}`;
   });
   return [...first, ...steps].join(' > ');
 }
@@ -105,7 +105,7 @@ function inOrder(statuses: readonly mesos.TaskStatus[] | undefined): readonly me
     .sort((a, b) => (a.timestamp ?? 0) - (b.timestamp ?? 0));
 }
 
-function resourceWords({ row, usage }: TaskFacts): string {
+function resourceText({ row, usage }: TaskDisplayData): string {
   const { resources, limits } = row.task;
   const words: string[] = [];
   const cpuUsed = usage?.cpus === undefined ? '' : ` used ${formatScalar(usage.cpus)}`;
@@ -125,10 +125,10 @@ function limitWord(limit: number | undefined, format: (value: number) => string)
 const BAR_CELLS = 20;
 /** Width of the numeric columns to the left of a usage bar. */
 const NUMBERS_WIDTH = 38;
-const LEAST_BAR_CELLS = 5;
+const MIN_BAR_CELLS = 5;
 
 /** Renders a table of each resource's allocation, limit and, if the agent reports it, measured usage. */
-export function taskResourceLines({ row, usage, unicode }: TaskFacts, width: number): readonly Line[] {
+export function taskResourceLines({ row, usage, unicode }: TaskDisplayData, width: number): readonly Line[] {
   const { resources, limits } = row.task;
   const barCells = Math.min(BAR_CELLS, width - NUMBERS_WIDTH);
   const line = (
@@ -138,16 +138,16 @@ export function taskResourceLines({ row, usage, unicode }: TaskFacts, width: num
     limit: number | undefined,
     format: (value: number) => string,
   ) => {
-    const most = limit ?? given;
-    const hasBar = used !== undefined && most > 0 && Number.isFinite(most) && barCells >= LEAST_BAR_CELLS;
-    const bar = hasBar ? usageBar(used / most, barCells, unicode) : '';
+    const max = limit ?? given;
+    const hasBar = used !== undefined && max > 0 && Number.isFinite(max) && barCells >= MIN_BAR_CELLS;
+    const bar = hasBar ? usageBar(used / max, barCells, unicode) : '';
     const cells = [
       padEndTo(name, 6),
       padStartTo(used === undefined ? '-' : format(used), 8),
       padStartTo(format(given), 8),
-      padStartTo(Number.isFinite(most) ? format(most) : 'none', 8),
+      padStartTo(Number.isFinite(max) ? format(max) : 'none', 8),
     ];
-    const isFull = used !== undefined && used >= most && most > 0;
+    const isFull = used !== undefined && used >= max && max > 0;
     return [`${cells.join('  ')}  `, span(bar, isFull ? 'bad' : 'accent')];
   };
   return [
@@ -163,19 +163,19 @@ export function taskResourceLines({ row, usage, unicode }: TaskFacts, width: num
 }
 
 /** Renders the task's status updates, newest first. */
-export function taskStatusLines({ detail }: TaskFacts): readonly Line[] {
+export function taskStatusLines({ detail }: TaskDisplayData): readonly Line[] {
   const statuses = [...inOrder(detail?.statuses)].reverse();
   if (statuses.length === 0) return [];
   return [
     'STATUSES (newest first)',
     ...statuses.map(({ state, timestamp, message, reason, source, healthy }): Line => {
-      const severity = isBadEnd({ healthy, state }) ? 'bad' : 'normal';
+      const severity = isTaskFailure({ healthy, state }) ? 'bad' : 'normal';
       const health = healthy === undefined ? '' : healthy ? 'healthy  ' : 'unhealthy  ';
       const cause = message === undefined || message === '' ? (reason ?? '') : message;
       const from = source === undefined ? '' : `from ${source.replace('SOURCE_', '').toLowerCase()}  `;
       return [
         `${formatClock(timestamp ?? 0)} `,
-        span(`${glyphOf(severity)} ${padEndTo(taskStateWord(state), 11)}`, styleOf(severity)),
+        span(`${severityGlyph(severity)} ${padEndTo(taskStateLabel(state), 11)}`, severityStyle(severity)),
         sanitize(`  ${from}${health}${cause}`),
       ];
     }),
@@ -191,7 +191,7 @@ export function eventLines(events: readonly EventRow[], key: string): readonly L
     ...about.map(
       ({ time, severity, text }): Line => [
         `${formatClock(time)} `,
-        span(`${glyphOf(severity)} ${sanitize(text)}`, styleOf(severity)),
+        span(`${severityGlyph(severity)} ${sanitize(text)}`, severityStyle(severity)),
       ],
     ),
   ];

@@ -2,15 +2,15 @@
 import { isTerminal } from '../../../wire/task-state.js';
 import type { TaskRow } from '../../facts/rows.js';
 import { sanitize } from '../../text/width.js';
-import { endedText } from './questions.js';
-import type { Effect, ScreenWorld } from './screen.js';
+import { alreadyTerminatedText } from './questions.js';
+import type { ScreenEffect, ScreenContext } from './screen.js';
 
-export function openShell(row: TaskRow, world: ScreenWorld): readonly Effect[] {
-  const why = world.whyNotChange();
+export function openShell(row: TaskRow, context: ScreenContext): readonly ScreenEffect[] {
+  const why = context.changesDisabledReason();
   if (why !== undefined) return [{ kind: 'say', text: why, isBad: true }];
   const { framework_id, state, task_id } = row.task;
-  if (isTerminal(state) || world.model.tables.tasks.get(row.key) === undefined)
-    return [{ kind: 'say', text: endedText([row]) }];
+  if (isTerminal(state) || context.model.tables.tasks.get(row.key) === undefined)
+    return [{ kind: 'say', text: alreadyTerminatedText([row]) }];
   return [
     { kind: 'say', text: `Opening a shell in ${sanitize(task_id.value)}.` },
     { kind: 'wish', wish: { kind: 'open-shell', frameworkId: framework_id.value, taskId: task_id.value } },

@@ -10,18 +10,18 @@ import {
 } from '../../../base/text/format.js';
 import type * as api from '../../../wire/gen/mesoctl-api.js';
 import { agentAddress, attributesText } from '../../facts/agent.js';
-import { amountsInWords, RESOURCE_KINDS } from '../../facts/amounts.js';
-import { foreign } from '../../facts/field.js';
-import { partOfSent } from '../../facts/framework.js';
-import { glyphOf } from '../../facts/glyphs.js';
-import { agentStateName, standingText } from '../../facts/health.js';
+import { formatAmountList, RESOURCE_KINDS } from '../../facts/amounts.js';
+import { sanitizeCell } from '../../facts/field.js';
+import { percentOfOffersSent } from '../../facts/framework.js';
+import { severityGlyph } from '../../facts/glyphs.js';
+import { agentStateName, formatStateWithCause } from '../../facts/health.js';
 import type { AgentRow, FrameworkRow, OfferRow, RoleRow } from '../../facts/rows.js';
 import { allocationBar, fairnessBar, usageBar } from '../../text/bars.js';
 import { padEndTo, padStartTo, sanitize } from '../../text/width.js';
-import { type Line, span, styleOf } from './paint.js';
-import { indented } from './wrap.js';
+import { type Line, span, severityStyle } from './paint.js';
+import { wrapIndented } from './wrap.js';
 
-export interface FactContext {
+export interface SummaryRenderContext {
   readonly now: number;
   readonly unicode: boolean;
   readonly width: number;
@@ -30,30 +30,30 @@ export interface FactContext {
 }
 
 const BAR_CELLS = 20;
-const BAR_FROM = 76;
+const BAR_MIN_COLUMNS = 76;
 
-export function agentFactLines({ agent, usage, severity, note }: AgentRow, context: FactContext): readonly Line[] {
+export function agentSummaryLines({ agent, usage, severity, note }: AgentRow, context: SummaryRenderContext): readonly Line[] {
   const { now, width } = context;
   const address = agentAddress(agent);
   return [
-    headline(standingText(agentStateName(agent), agent.since, now, agent.full ?? note), severity, '', context),
-    ...indented(
+    headline(formatStateWithCause(agentStateName(agent), agent.since, now, agent.full ?? note), severity, '', context),
+    ...wrapIndented(
       `${agent.hostname ?? '-'} (${shortId(agent.agent_id.value)})${address === undefined ? '' : `  ${address}`}  version ${agent.mesoctl_version ?? '-'}`,
       width,
     ),
-    ...indented(
+    ...wrapIndented(
       `registered ${formatTimeAndAge(agent.registered_at, now)}  tasks ${formatCount(usage.tasks ?? 0)}`,
       width,
     ),
-    ...indented(`attributes ${foreign(attributesText(agent.attributes))}`, width),
+    ...wrapIndented(`attributes ${sanitizeCell(attributesText(agent.attributes))}`, width),
     ...agentResources(agent, usage, context),
     ...(agent.revocable === undefined
       ? []
-      : indented(`of the total revocable ${amountsInWords(agent.revocable)}`, width)),
+      : wrapIndented(`of the total revocable ${formatAmountList(agent.revocable)}`, width)),
   ];
 }
 
-function agentResources(agent: api.Agent, usage: api.AgentUsage, { unicode, width }: FactContext): readonly Line[] {
+function agentResources(agent: api.Agent, usage: api.AgentUsage, { unicode, width }: SummaryRenderContext): readonly Line[] {
   const shown = RESOURCE_KINDS.filter(({ name }) => (agent.total?.[name] ?? 0) > 0);
   if (shown.length === 0) return [];
   const isPart = usage.others !== undefined;
@@ -75,13 +75,13 @@ function agentResources(agent: api.Agent, usage: api.AgentUsage, { unicode, widt
       const numbers = amounts.map((value) => padStartTo(format(value), 10)).join('');
       const parts = { allocated: allocated / total, offered: offered / total, others: others / total };
       const bar = allocationBar({ ...parts, cells: BAR_CELLS, unicode });
-      const hasBar = width >= BAR_FROM + 5 + (isPart ? 10 : 0);
+      const hasBar = width >= BAR_MIN_COLUMNS + 5 + (isPart ? 10 : 0);
       return [`  ${padEndTo(heading, 5)}${numbers}`, ...(hasBar ? ['  ', span(bar, 'accent')] : [])];
     }),
   ];
 }
 
-export function frameworkFactLines(row: FrameworkRow, context: FactContext): readonly Line[] {
+export function frameworkSummaryLines(row: FrameworkRow, context: SummaryRenderContext): readonly Line[] {
   const { framework, usage, severity, note } = row;
   const { now, width } = context;
   const deadline =
@@ -96,38 +96,38 @@ export function frameworkFactLines(row: FrameworkRow, context: FactContext): rea
   ];
   return [
     headline(`${framework.state} for ${formatAgeOf(framework.since, now)}${deadline}`, severity, note, context),
-    ...indented(who.join('  '), width),
-    ...indented(`roles ${listed(framework.roles)}  suppressed ${listed(framework.suppressed_roles)}`, width),
-    ...indented(
+    ...wrapIndented(who.join('  '), width),
+    ...wrapIndented(`roles ${listed(framework.roles)}  suppressed ${listed(framework.suppressed_roles)}`, width),
+    ...wrapIndented(
       `registered ${formatTimeAndAge(framework.registered_at, now)}  fails over within ${formatAge(framework.failover_timeout_seconds)}`,
       width,
     ),
-    ...indented(offerWords(row, now), width),
-    ...indented(
+    ...wrapIndented(offerText(row, now), width),
+    ...wrapIndented(
       `tasks ${formatCount(usage.tasks ?? 0)}  failed ${formatCount(Number(usage.tasks_failed ?? 0))}  share ${formatShare(usage.dominant_share ?? 0)}`,
       width,
     ),
-    ...indented(`allocated ${amountsInWords(usage.allocated)}  offered ${amountsInWords(usage.offered)}`, width),
-    ...(framework.webui_url === undefined ? [] : indented(`web ${framework.webui_url}`, width)),
+    ...wrapIndented(`allocated ${formatAmountList(usage.allocated)}  offered ${formatAmountList(usage.offered)}`, width),
+    ...(framework.webui_url === undefined ? [] : wrapIndented(`web ${framework.webui_url}`, width)),
   ];
 }
 
-function offerWords({ usage, oldestOfferAt, framework }: FrameworkRow, now: number): string {
+function offerText({ usage, oldestOfferAt, framework }: FrameworkRow, now: number): string {
   const sent = Number(usage.offers_sent ?? 0);
   const held = usage.offers ?? 0;
   const oldest = held === 0 ? '' : `, oldest ${formatAgeOf(oldestOfferAt, now)}`;
   const slow = framework.back_pressured === true ? '  gets none: it reads its events too slowly' : '';
-  return `offers held ${formatCount(held)}${oldest}  sent ${formatCount(sent)}  accepted ${partOfSent(usage, usage.offers_accepted)}  declined ${partOfSent(usage, usage.offers_declined)}${slow}`;
+  return `offers held ${formatCount(held)}${oldest}  sent ${formatCount(sent)}  accepted ${percentOfOffersSent(usage, usage.offers_accepted)}  declined ${percentOfOffersSent(usage, usage.offers_declined)}${slow}`;
 }
 
-export function roleFactLines({ role, severity, note }: RoleRow, context: FactContext): readonly Line[] {
+export function roleSummaryLines({ role, severity, note }: RoleRow, context: SummaryRenderContext): readonly Line[] {
   const { unicode, width } = context;
   const fair = role.fair_share ?? 0;
   const actual = role.dominant_share ?? 0;
   return [
     headline(`share ${formatShare(actual)}, fair share ${formatShare(fair)}`, severity, note, context),
     [`  ${fairnessBar({ actual, fair, cells: Math.max(2, Math.min(40, width - 6)), unicode })}`],
-    ...indented(`weight ${role.weight ?? 1}  frameworks ${formatCount(role.frameworks ?? 0)}`, width),
+    ...wrapIndented(`weight ${role.weight ?? 1}  frameworks ${formatCount(role.frameworks ?? 0)}`, width),
     '        ALLOCATED   OFFERED  RESERVED GUARANTEE     LIMIT',
     ...RESOURCE_KINDS.map(({ name, heading, format }): Line => {
       const allocated = role.allocated?.[name] ?? 0;
@@ -135,7 +135,7 @@ export function roleFactLines({ role, severity, note }: RoleRow, context: FactCo
       const amounts = [allocated, role.offered?.[name] ?? 0, role.reserved?.[name] ?? 0].map(format);
       const quotas = [role.guarantee?.[name], limit].map((value) => (value === undefined ? '-' : format(value)));
       const numbers = [...amounts, ...quotas].map((text) => padStartTo(text, 10)).join('');
-      const hasBar = limit !== undefined && limit > 0 && width >= BAR_FROM + 5;
+      const hasBar = limit !== undefined && limit > 0 && width >= BAR_MIN_COLUMNS + 5;
       return [
         `  ${padEndTo(heading, 5)}${numbers}`,
         ...(hasBar ? ['  ', span(usageBar(allocated / limit, BAR_CELLS, unicode), 'accent')] : []),
@@ -144,9 +144,9 @@ export function roleFactLines({ role, severity, note }: RoleRow, context: FactCo
   ];
 }
 
-export function offerFactLines(
+export function offerSummaryLines(
   { offer, frameworkName, hostname, severity, note }: OfferRow,
-  context: FactContext,
+  context: SummaryRenderContext,
 ): readonly Line[] {
   const { now, width } = context;
   const expires =
@@ -155,21 +155,21 @@ export function offerFactLines(
     offer.unavailable_at === undefined ? '' : `  maintenance in ${formatAge(offer.unavailable_at - now)}`;
   return [
     headline(`held for ${formatAgeOf(offer.made_at, now)}, ${expires}`, severity, note, context),
-    ...indented(`framework ${frameworkName} (${shortId(offer.framework_id.value)})  role ${offer.role}`, width),
-    ...indented(`agent ${hostname === '' ? '-' : hostname} (${shortId(offer.agent_id.value)})${unavailable}`, width),
-    ...indented(`made ${formatTimeAndAge(offer.made_at, now)}`, width),
-    ...indented(`resources ${amountsInWords(offer.resources)}  ports ${formatCount(offer.ports ?? 0)}`, width),
-    ...indented(
-      `of these reserved ${amountsInWords(offer.reserved)}  revocable ${amountsInWords(offer.revocable)}`,
+    ...wrapIndented(`framework ${frameworkName} (${shortId(offer.framework_id.value)})  role ${offer.role}`, width),
+    ...wrapIndented(`agent ${hostname === '' ? '-' : hostname} (${shortId(offer.agent_id.value)})${unavailable}`, width),
+    ...wrapIndented(`made ${formatTimeAndAge(offer.made_at, now)}`, width),
+    ...wrapIndented(`resources ${formatAmountList(offer.resources)}  ports ${formatCount(offer.ports ?? 0)}`, width),
+    ...wrapIndented(
+      `of these reserved ${formatAmountList(offer.reserved)}  revocable ${formatAmountList(offer.revocable)}`,
       width,
     ),
   ];
 }
 
-function headline(text: string, severity: AgentRow['severity'], note: string, { isGone }: FactContext): Line {
+function headline(text: string, severity: AgentRow['severity'], note: string, { isGone }: SummaryRenderContext): Line {
   const cause = note === '' || text.toLowerCase().includes(note.toLowerCase()) ? '' : `: ${sanitize(note)}`;
   if (isGone) return [span(`? ended; it was ${text}${cause}`, 'unknown')];
-  return [span(`${glyphOf(severity)} ${sanitize(text)}${cause}`, styleOf(severity))];
+  return [span(`${severityGlyph(severity)} ${sanitize(text)}${cause}`, severityStyle(severity))];
 }
 
 function listed(names: readonly string[] | undefined): string {

@@ -1,17 +1,17 @@
 /** A list of rows from the services scheduler, with the same sorting, filtering and navigation as model tables. */
-import type { RowNews } from '../../control/services-news.js';
+import type { RowsUpdate } from '../../control/services-news.js';
 import { sameValue } from '../../model/same-value.js';
 import { type AnyRow, RowTable } from '../../model/table.js';
-import { type ListWords, RowList, type RowListOptions } from './row-list.js';
-import type { Area, BodyLine, ScreenWorld } from './screen.js';
+import { type ListTexts, RowList, type RowListOptions } from './row-list.js';
+import type { ScreenArea, BodyLine, ScreenContext } from './screen.js';
 
-export class ToldList<R extends AnyRow> extends RowList<R> {
+export class ServiceRowList<R extends AnyRow> extends RowList<R> {
   private readonly table: RowTable<R>;
   private readonly clock: { now: number };
   private readonly all = new Map<string, R>();
   private generation = 0;
 
-  constructor(world: ScreenWorld, options: Omit<RowListOptions<R>, 'table'>) {
+  constructor(world: ScreenContext, options: Omit<RowListOptions<R>, 'table'>) {
     const clock = { now: 0 };
     const table = new RowTable(options.fields, clock);
     super(world, { ...options, table });
@@ -33,7 +33,7 @@ export class ToldList<R extends AnyRow> extends RowList<R> {
   }
 
   /** Applies an update. Unchanged rows keep their object identity, so they are neither re-sorted nor repainted. */
-  take({ gone, rows }: RowNews<R>): void {
+  take({ gone, rows }: RowsUpdate<R>): void {
     const { all, table } = this;
     this.generation += 1;
     for (const row of rows) {
@@ -42,15 +42,15 @@ export class ToldList<R extends AnyRow> extends RowList<R> {
       all.set(row.key, kept);
       table.put(kept, this.generation);
     }
-    for (const key of gone === 'others' ? table.notOf(this.generation) : gone) {
+    for (const key of gone === 'others' ? table.staleKeys(this.generation) : gone) {
       all.delete(key);
       table.remove(key);
     }
   }
 
-  override body(area: Area, words: ListWords): readonly BodyLine[] {
+  override body(area: ScreenArea, texts: ListTexts): readonly BodyLine[] {
     this.clock.now = this.world.model.masterTime(area.nowMs);
     this.table.tick();
-    return super.body(area, words);
+    return super.body(area, texts);
   }
 }

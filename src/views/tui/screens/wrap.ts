@@ -1,18 +1,18 @@
 /** Word wrapping. A word is split only if it is longer than a line. Pure. */
-import { cutEnd, sanitize, widthOf } from '../../text/width.js';
-import { chunks } from './log-view.js';
+import { truncateEnd, sanitize, displayWidth } from '../../text/width.js';
+import { splitByWidth } from './log-view.js';
 
 /** Wraps text into lines of at most `width` cells. Preserves runs of spaces within a line. */
 export function wrapWords(text: string, width: number): readonly string[] {
   const lines: string[] = [];
   let line = '';
   for (const word of text.split(/(?<=\s)(?=\S)/)) {
-    if (widthOf(line + word.trimEnd()) <= width) {
+    if (displayWidth(line + word.trimEnd()) <= width) {
       line += word;
       continue;
     }
     if (line !== '') lines.push(line.trimEnd());
-    const pieces = chunks(word.trimEnd(), width);
+    const pieces = splitByWidth(word.trimEnd(), width);
     lines.push(...pieces.slice(0, -1));
     line = (pieces.at(-1) ?? '') + word.slice(word.trimEnd().length);
   }
@@ -20,14 +20,14 @@ export function wrapWords(text: string, width: number): readonly string[] {
 }
 
 /** Sanitizes and wraps text with a two-cell indent. Empty text yields no lines. */
-export function indented(text: string, width: number): readonly string[] {
+export function wrapIndented(text: string, width: number): readonly string[] {
   return text === '' ? [] : wrapWords(sanitize(text), Math.max(1, width - 2)).map((line) => `  ${line}`);
 }
 
-/** Like `indented`, but returns at most `count` lines and truncates the last one. */
-export function firstLines(text: string, width: number, count: number): readonly string[] {
-  const lines = indented(text, width);
+/** Like `wrapIndented`, but returns at most `count` lines and truncates the last one. */
+export function wrapIndentedTruncated(text: string, width: number, count: number): readonly string[] {
+  const lines = wrapIndented(text, width);
   if (lines.length <= count) return lines;
   const rest = lines.slice(count - 1).map((line) => line.trimStart());
-  return [...lines.slice(0, count - 1), cutEnd(`  ${rest.join(' ')}`, width)];
+  return [...lines.slice(0, count - 1), truncateEnd(`  ${rest.join(' ')}`, width)];
 }

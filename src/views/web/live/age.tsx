@@ -23,24 +23,24 @@ function subscribe(listener: () => void): () => void {
 }
 
 /** Re-evaluates a time-dependent text every second and returns it. */
-export function useTicking(text: () => string): string {
+export function useTickingText(text: () => string): string {
   return useSyncExternalStore(subscribe, text);
 }
 
 /** Shows the time elapsed since `at`, such as `12m`, with the full timestamp as a tooltip. */
 export function Age({ at }: { readonly at: number | null | undefined }) {
-  const text = useTicking(() => formatAgeOf(at ?? undefined, masterNow()));
+  const text = useTickingText(() => formatAgeOf(at ?? undefined, masterNow()));
   return <Time at={at} text={text} />;
 }
 
 /** Shows the time remaining until `at`, such as `40s`. */
-export function Left({ at }: { readonly at: number | null | undefined }) {
-  const text = useTicking(() => formatAge(at == null ? undefined : at - masterNow()));
+export function TimeRemaining({ at }: { readonly at: number | null | undefined }) {
+  const text = useTickingText(() => formatAge(at == null ? undefined : at - masterNow()));
   return <Time at={at} text={text} />;
 }
 
 /** Shows `at` as a time of day. */
-export function Clock({ at }: { readonly at: number | null | undefined }) {
+export function TimeOfDay({ at }: { readonly at: number | null | undefined }) {
   return <Time at={at} text={formatClock(at ?? 0)} />;
 }
 

@@ -1,7 +1,7 @@
 /** Connects the browser to its master over a WebSocket, falling back to streaming fetch if a proxy blocks that. */
 import { SOCKET_PATH } from '../protocol.js';
-import type { Wire, WireEvents } from './link.js';
-import { askForPass, currentDoor, currentSession, keyHeaders } from './session.js';
+import type { BrowserTransport, BrowserTransportEvents } from './link.js';
+import { fetchOneTimeToken, currentAccessState, currentSession, sessionKeyHeaders } from './session.js';
 import { connectByFetch } from './stream-wire.js';
 
 /** The socket that public/first.js opens during page load. Cleared once this module adopts it. */
@@ -9,15 +9,15 @@ declare global {
   var firstConnection: { readonly socket: WebSocket; readonly texts: readonly string[] } | undefined;
 }
 
-const MOST_FAILURES = 2;
+const MAX_SOCKET_FAILURES = 2;
 /** Number of consecutive WebSockets that failed to open. */
 let failures = 0;
 
-export function connectBrowser(events: WireEvents): Wire {
-  return failures < MOST_FAILURES ? connectSocket(events) : connectStream(events);
+export function connectBrowser(events: BrowserTransportEvents): BrowserTransport {
+  return failures < MAX_SOCKET_FAILURES ? connectSocket(events) : connectStream(events);
 }
 
-function connectSocket(events: WireEvents): Wire {
+function connectSocket(events: BrowserTransportEvents): BrowserTransport {
   const first = globalThis.firstConnection;
   globalThis.firstConnection = undefined;
   failures += 1;
@@ -25,21 +25,21 @@ function connectSocket(events: WireEvents): Wire {
     return follow(first.socket, events, first.texts);
   if (currentSession() === undefined) return follow(openSocket(''), events);
   // A signed-in user first needs a one-time token for the socket URL.
-  let wire: Wire | undefined;
+  let transport: BrowserTransport | undefined;
   let isClosed = false;
-  askForPass().then(
+  fetchOneTimeToken().then(
     (pass) => {
       if (isClosed) return;
-      if (currentDoor().kind === 'open') wire = follow(openSocket(pass === undefined ? '' : `?pass=${pass}`), events);
+      if (currentAccessState().kind === 'open') transport = follow(openSocket(pass === undefined ? '' : `?pass=${pass}`), events);
       else events.onClose();
     },
     () => events.onClose(),
   );
   return {
-    send: (text) => wire?.send(text),
+    send: (text) => transport?.send(text),
     close: () => {
       isClosed = true;
-      wire?.close();
+      transport?.close();
     },
   };
 }
@@ -49,7 +49,7 @@ function openSocket(query: string): WebSocket {
 }
 
 /** Wraps a socket as a transport. `texts` are messages received earlier, which are replayed on open. */
-function follow(socket: WebSocket, { onOpen, onText, onClose }: WireEvents, texts: readonly string[] = []): Wire {
+function follow(socket: WebSocket, { onOpen, onText, onClose }: BrowserTransportEvents, texts: readonly string[] = []): BrowserTransport {
   let hasOpened = false;
   const begin = () => {
     hasOpened = true;
@@ -64,7 +64,7 @@ function follow(socket: WebSocket, { onOpen, onText, onClose }: WireEvents, text
     // The WebSocket API hides the reason for a failed handshake, so check whether sign-in is required.
     if (hasOpened || currentSession() !== undefined) onClose();
     else
-      askForPass()
+      fetchOneTimeToken()
         .catch(() => undefined)
         .finally(onClose);
   };
@@ -75,10 +75,10 @@ function follow(socket: WebSocket, { onOpen, onText, onClose }: WireEvents, text
 }
 
 /** Connects with streaming fetch. If that fails too, the master is down, so the next attempt uses a WebSocket again. */
-function connectStream({ onOpen, onText, onClose }: WireEvents): Wire {
+function connectStream({ onOpen, onText, onClose }: BrowserTransportEvents): BrowserTransport {
   const known = failures;
   failures = 0;
-  const events: WireEvents = {
+  const events: BrowserTransportEvents = {
     onOpen: () => {
       failures = known;
       onOpen();
@@ -86,5 +86,5 @@ function connectStream({ onOpen, onText, onClose }: WireEvents): Wire {
     onText,
     onClose,
   };
-  return connectByFetch(location.origin, events, currentSession() === undefined ? {} : keyHeaders());
+  return connectByFetch(location.origin, events, currentSession() === undefined ? {} : sessionKeyHeaders());
 }

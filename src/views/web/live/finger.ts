@@ -7,7 +7,7 @@
 const CLICK_MS = 500;
 
 /** Calls `onChange` with true when a touch starts, and with false when the tap completes or turns into scrolling. */
-export function watchFinger(onChange: (isDown: boolean) => void): void {
+export function watchTouch(onChange: (isDown: boolean) => void): void {
   let isDown = false;
   let timer: ReturnType<typeof setTimeout> | undefined;
   const set = (now: boolean) => {

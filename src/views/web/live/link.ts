@@ -3,43 +3,43 @@
  * and retains the last values meanwhile. It uses neither React nor the DOM; the transport is injected.
  */
 import type {
-  AnswerTo,
+  ResponseFor,
   MasterMessage,
-  PartFor,
-  PartRequest,
-  PartUpdate,
-  Question,
-  Refusal,
-  TabMessage,
+  PayloadFor,
+  SubscriptionRequest,
+  SubscriptionPatch,
+  BrowserRequest,
+  RequestErrorInfo,
+  BrowserMessage,
   TerminalSize,
 } from '../protocol.js';
-import { mergePart } from './weave.js';
+import { applySubscriptionPatch } from './weave.js';
 
 /** One connection that carries text messages to the master. */
-export interface Wire {
+export interface BrowserTransport {
   send(text: string): void;
   close(): void;
 }
 
-export interface WireEvents {
+export interface BrowserTransportEvents {
   onOpen(): void;
   onText(text: string): void;
   /** Called exactly once when the connection closes, even if it never opened. */
   onClose(): void;
 }
 
-export type LinkState =
+export type MasterConnectionState =
   | { readonly kind: 'connecting' }
   | { readonly kind: 'open' }
   /** The connection was lost. Times are Unix ms on the browser's clock. */
   | { readonly kind: 'lost'; readonly sinceMs: number; readonly retryAtMs: number };
 
 /** The error with which a request rejects if the master refused it or the connection failed. */
-export class Refused extends Error {
+export class RequestError extends Error {
   readonly code: string;
   readonly suggestions: readonly string[];
 
-  constructor({ code, message, suggestions }: Refusal) {
+  constructor({ code, message, suggestions }: RequestErrorInfo) {
     super(message);
     this.code = code;
     this.suggestions = suggestions;
@@ -47,9 +47,9 @@ export class Refused extends Error {
 }
 
 /** Handle of an open subscription. */
-export interface LivePart<Request extends PartRequest> {
+export interface SubscriptionHandle<Request extends SubscriptionRequest> {
   /** The latest value, or undefined until the first one arrives. Its identity changes only when its content does. */
-  readonly value: PartFor<Request> | undefined;
+  readonly value: PayloadFor<Request> | undefined;
   /** Changes the subscription's parameters. `value` is retained until the new one arrives. */
   change(request: Request): void;
   close(): void;
@@ -58,10 +58,10 @@ export interface LivePart<Request extends PartRequest> {
 export interface ShellEvents {
   onOutput(text: string): void;
   /** Called once, when the shell exits or the connection is lost. */
-  onEnd(end: ShellEnd): void;
+  onEnd(end: ShellExit): void;
 }
 
-export interface ShellEnd {
+export interface ShellExit {
   /** The shell's exit status. Null if there is none, in which case `note` gives the reason. */
   readonly status: number | null;
   readonly note: string;
@@ -73,48 +73,48 @@ export interface Shell {
   close(): void;
 }
 
-const NO_CONNECTION: ShellEnd = { status: null, note: 'The connection is lost.' };
+const NO_CONNECTION: ShellExit = { status: null, note: 'The connection is lost.' };
 /** Time without a message after which the connection is considered lost. The master sends one every second. */
 const SILENCE_MS = 5_000;
 const FIRST_RETRY_MS = 500;
-const LAST_RETRY_MS = 10_000;
+const MAX_RETRY_MS = 10_000;
 /** Largest drop in clock offset that is ignored as delivery delay. A larger drop is applied as a clock adjustment. */
-const MOST_DELAY_SECONDS = 5;
+const MAX_DELAY_SECONDS = 5;
 
-interface Part {
-  request: PartRequest;
+interface SubscriptionEntry {
+  request: SubscriptionRequest;
   value: Readonly<Record<string, unknown>> | undefined;
   readonly onChange: () => void;
 }
 
-interface Asked {
+interface PendingRequest {
   readonly resolve: (value: unknown) => void;
   readonly reject: (error: Error) => void;
 }
 
-export class Link {
-  readonly #connect: (events: WireEvents) => Wire;
-  readonly #parts = new Map<number, Part>();
-  readonly #questions = new Map<number, Asked>();
+export class MasterConnection {
+  readonly #connect: (events: BrowserTransportEvents) => BrowserTransport;
+  readonly #subscriptions = new Map<number, SubscriptionEntry>();
+  readonly #requests = new Map<number, PendingRequest>();
   readonly #shells = new Map<number, ShellEvents>();
   readonly #watchers = new Set<() => void>();
-  #wire: Wire | undefined;
-  #state: LinkState = { kind: 'connecting' };
+  #transport: BrowserTransport | undefined;
+  #state: MasterConnectionState = { kind: 'connecting' };
   #lastId = 0;
   #failures = 0;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #offset: number | undefined;
-  #heard: number | null = null;
+  #lastLeaderEventAt: number | null = null;
   #version = '';
 
   /** Starts connecting immediately. */
-  constructor(connect: (events: WireEvents) => Wire) {
+  constructor(connect: (events: BrowserTransportEvents) => BrowserTransport) {
     this.#connect = connect;
     this.#open();
   }
 
   /** The connection state. Its identity is stable until it changes; use `watch` to be notified. */
-  get state(): LinkState {
+  get state(): MasterConnectionState {
     return this.#state;
   }
 
@@ -136,50 +136,50 @@ export class Link {
 
   /** Returns the seconds since the last event from the leader, or undefined while disconnected from it. */
   silence(): number | undefined {
-    return this.#heard === null || this.#state.kind !== 'open' ? undefined : Math.max(0, this.now() - this.#heard);
+    return this.#lastLeaderEventAt === null || this.#state.kind !== 'open' ? undefined : Math.max(0, this.now() - this.#lastLeaderEventAt);
   }
 
-  open<Request extends PartRequest>(request: Request, onChange: () => void): LivePart<Request> {
+  open<Request extends SubscriptionRequest>(request: Request, onChange: () => void): SubscriptionHandle<Request> {
     const id = ++this.#lastId;
-    const part: Part = { request, value: undefined, onChange };
-    this.#parts.set(id, part);
+    const part: SubscriptionEntry = { request, value: undefined, onChange };
+    this.#subscriptions.set(id, part);
     this.#send({ type: 'open', id, part: request });
     return {
       get value() {
-        return part.value as PartFor<Request> | undefined;
+        return part.value as PayloadFor<Request> | undefined;
       },
       change: (other) => {
-        if (!this.#parts.has(id) || JSON.stringify(other) === JSON.stringify(part.request)) return;
+        if (!this.#subscriptions.has(id) || JSON.stringify(other) === JSON.stringify(part.request)) return;
         part.request = other;
         this.#send({ type: 'open', id, part: other });
       },
       close: () => {
-        if (this.#parts.delete(id)) this.#send({ type: 'close', id });
+        if (this.#subscriptions.delete(id)) this.#send({ type: 'close', id });
       },
     };
   }
 
   /**
-   * Sends a request and resolves to its response. Rejects with `Refused`. A request is never retried after a lost
+   * Sends a request and resolves to its response. Rejects with `RequestError`. A request is never retried after a lost
    * connection, because a change may already have been applied.
    */
-  ask<Asking extends Question>(question: Asking, signal?: AbortSignal): Promise<AnswerTo<Asking>> {
+  ask<Req extends BrowserRequest>(question: Req, signal?: AbortSignal): Promise<ResponseFor<Req>> {
     if (this.#state.kind !== 'open')
       return Promise.reject(
-        new Refused({ code: 'NO_MASTER', message: 'The master does not answer.', suggestions: [] }),
+        new RequestError({ code: 'NO_MASTER', message: 'The master does not answer.', suggestions: [] }),
       );
     const id = ++this.#lastId;
-    const answer = new Promise<unknown>((resolve, reject) => {
-      this.#questions.set(id, { resolve, reject });
+    const response = new Promise<unknown>((resolve, reject) => {
+      this.#requests.set(id, { resolve, reject });
     });
     this.#send({ type: 'ask', id, question });
     const onAbort = () => {
-      if (this.#questions.has(id)) this.#send({ type: 'forget', id });
-      this.#settle(id)?.reject(signal?.reason instanceof Error ? signal.reason : new Error('not wanted any more'));
+      if (this.#requests.has(id)) this.#send({ type: 'forget', id });
+      this.#takePending(id)?.reject(signal?.reason instanceof Error ? signal.reason : new Error('not wanted any more'));
     };
     signal?.addEventListener('abort', onAbort, { once: true });
     if (signal?.aborted === true) onAbort();
-    return answer.finally(() => signal?.removeEventListener('abort', onAbort)) as Promise<AnswerTo<Asking>>;
+    return response.finally(() => signal?.removeEventListener('abort', onAbort)) as Promise<ResponseFor<Req>>;
   }
 
   /** Opens a shell in a task's container. The shell is terminated if the connection is lost. */
@@ -205,32 +205,32 @@ export class Link {
 
   /** Disconnects until `retry` is called, for example while the tab is hidden. */
   sleep(): void {
-    this.#end();
+    this.#disconnect();
     this.#setState({ kind: 'lost', sinceMs: Date.now(), retryAtMs: Number.POSITIVE_INFINITY });
   }
 
   #open(): void {
-    this.#end();
+    this.#disconnect();
     if (this.#state.kind !== 'lost') this.#setState({ kind: 'connecting' });
-    const events: WireEvents = {
-      onOpen: () => wire === this.#wire && this.#onOpen(),
-      onText: (text) => wire === this.#wire && this.#onMessage(JSON.parse(text) as MasterMessage),
-      onClose: () => wire === this.#wire && this.#onLost(),
+    const events: BrowserTransportEvents = {
+      onOpen: () => transport === this.#transport && this.#onOpen(),
+      onText: (text) => transport === this.#transport && this.#onMessage(JSON.parse(text) as MasterMessage),
+      onClose: () => transport === this.#transport && this.#onLost(),
     };
-    const wire: Wire = this.#connect(events);
-    this.#wire = wire;
-    this.#expectWord();
+    const transport: BrowserTransport = this.#connect(events);
+    this.#transport = transport;
+    this.#resetIdleTimer();
   }
 
-  #end(): void {
+  #disconnect(): void {
     clearTimeout(this.#timer);
-    const wire = this.#wire;
-    this.#wire = undefined;
-    wire?.close();
+    const transport = this.#transport;
+    this.#transport = undefined;
+    transport?.close();
     for (const id of [...this.#shells.keys()]) this.#endShell(id, NO_CONNECTION);
-    for (const id of [...this.#questions.keys()])
-      this.#settle(id)?.reject(
-        new Refused({
+    for (const id of [...this.#requests.keys()])
+      this.#takePending(id)?.reject(
+        new RequestError({
           code: 'OUTCOME_UNKNOWN',
           message: 'The connection was lost before the answer came: look whether it was done.',
           suggestions: [],
@@ -240,12 +240,12 @@ export class Link {
 
   #onOpen(): void {
     this.#setState({ kind: 'open' });
-    for (const [id, { request }] of this.#parts) this.#send({ type: 'open', id, part: request });
+    for (const [id, { request }] of this.#subscriptions) this.#send({ type: 'open', id, part: request });
   }
 
   #onLost(): void {
-    this.#end();
-    const step = Math.min(LAST_RETRY_MS, FIRST_RETRY_MS * 2 ** this.#failures);
+    this.#disconnect();
+    const step = Math.min(MAX_RETRY_MS, FIRST_RETRY_MS * 2 ** this.#failures);
     // Add jitter, so that all clients of a failed master do not reconnect at the same time.
     const waitMs = step * (0.5 + Math.random() / 2);
     this.#failures += 1;
@@ -255,31 +255,31 @@ export class Link {
     this.#setState({ kind: 'lost', sinceMs, retryAtMs: nowMs + waitMs });
   }
 
-  #expectWord(): void {
+  #resetIdleTimer(): void {
     clearTimeout(this.#timer);
     this.#timer = setTimeout(() => this.#onLost(), SILENCE_MS);
   }
 
   #onMessage(message: MasterMessage): void {
-    this.#expectWord();
+    this.#resetIdleTimer();
     switch (message.type) {
       case 'hello':
         this.#failures = 0;
         if (message.version !== this.#version) {
           this.#version = message.version;
-          this.#tellWatchers();
+          this.#notifyWatchers();
         }
         return;
       case 'update':
         this.#followClock(message.now);
-        this.#heard = message.heard;
-        for (const [id, update] of Object.entries(message.parts ?? {})) this.#onPart(Number(id), update);
+        this.#lastLeaderEventAt = message.heard;
+        for (const [id, update] of Object.entries(message.parts ?? {})) this.#onPatch(Number(id), update);
         return;
       case 'answer':
-        this.#settle(message.id)?.resolve(message.value);
+        this.#takePending(message.id)?.resolve(message.value);
         return;
       case 'refusal':
-        this.#settle(message.id)?.reject(new Refused(message.error));
+        this.#takePending(message.id)?.reject(new RequestError(message.error));
         return;
       case 'output':
         this.#shells.get(message.id)?.onOutput(message.text);
@@ -289,41 +289,41 @@ export class Link {
     }
   }
 
-  #endShell(id: number, { status, note }: ShellEnd): void {
+  #endShell(id: number, { status, note }: ShellExit): void {
     const events = this.#shells.get(id);
     this.#shells.delete(id);
     events?.onEnd({ status, note });
   }
 
-  #onPart(id: number, update: PartUpdate): void {
-    const part = this.#parts.get(id);
+  #onPatch(id: number, update: SubscriptionPatch): void {
+    const part = this.#subscriptions.get(id);
     if (part === undefined) return;
-    part.value = mergePart(part.value, update);
+    part.value = applySubscriptionPatch(part.value, update);
     part.onChange();
   }
 
   #followClock(now: number): void {
     const offset = now - Date.now() / 1000;
     const known = this.#offset;
-    if (known === undefined || offset > known || offset < known - MOST_DELAY_SECONDS) this.#offset = offset;
+    if (known === undefined || offset > known || offset < known - MAX_DELAY_SECONDS) this.#offset = offset;
   }
 
-  #settle(id: number): Asked | undefined {
-    const asked = this.#questions.get(id);
-    this.#questions.delete(id);
-    return asked;
+  #takePending(id: number): PendingRequest | undefined {
+    const pending = this.#requests.get(id);
+    this.#requests.delete(id);
+    return pending;
   }
 
-  #send(message: TabMessage): void {
-    if (this.#state.kind === 'open') this.#wire?.send(JSON.stringify(message));
+  #send(message: BrowserMessage): void {
+    if (this.#state.kind === 'open') this.#transport?.send(JSON.stringify(message));
   }
 
-  #setState(state: LinkState): void {
+  #setState(state: MasterConnectionState): void {
     this.#state = state;
-    this.#tellWatchers();
+    this.#notifyWatchers();
   }
 
-  #tellWatchers(): void {
+  #notifyWatchers(): void {
     for (const onChange of this.#watchers) onChange();
   }
 }

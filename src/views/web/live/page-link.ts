@@ -1,14 +1,14 @@
 /** The page's single connection to its master, and the derived state that the UI shows. A hidden tab disconnects. */
 import { connectBrowser } from './browser-wire.js';
-import { watchFinger } from './finger.js';
-import { Link } from './link.js';
-import { currentDoor, watchSession } from './session.js';
+import { watchTouch } from './finger.js';
+import { MasterConnection } from './link.js';
+import { currentAccessState, watchSession } from './session.js';
 
 const HIDDEN_MS = 30_000;
 /** Delay before a lost connection is reported. A master failover is often faster and needs no warning. */
-const QUIET_MS = 1500;
+const LOSS_GRACE_MS = 1500;
 
-export const link = new Link(connectBrowser);
+export const masterConnection = new MasterConnection(connectBrowser);
 
 /** The master's software version at the time this page was loaded. */
 let ownVersion = '';
@@ -19,81 +19,81 @@ let lossTimer: ReturnType<typeof setTimeout> | undefined;
 let sleepTimer: ReturnType<typeof setTimeout> | undefined;
 const watchers = new Set<() => void>();
 
-function tellWatchers(): void {
+function notifyWatchers(): void {
   for (const onChange of watchers) onChange();
 }
 
 /**
  * Calls `onChange` when the connection or pause state changes, or a touch finishes. Returns an unsubscribe function.
  */
-export function watchLink(onChange: () => void): () => void {
+export function watchConnection(onChange: () => void): () => void {
   watchers.add(onChange);
   return () => watchers.delete(onChange);
 }
 
 /** Whether the user has paused all updates. */
-export function isHeldByUser(): boolean {
+export function areUpdatesPaused(): boolean {
   return isPaused;
 }
 
-export function holdUpdates(isWanted: boolean): void {
+export function setUpdatesPaused(isWanted: boolean): void {
   isPaused = isWanted;
-  tellWatchers();
+  notifyWatchers();
 }
 
 /** Whether a touch is in progress. Updates are not rendered until the tap completes. */
-export function isUnderFinger(): boolean {
+export function isTouchActive(): boolean {
   return isTouched;
 }
 
 /** Whether the connection has been down long enough to warn the user. */
-export function isLinkLost(): boolean {
+export function isConnectionLost(): boolean {
   return isLost;
 }
 
 /** Whether the master was upgraded after this page was loaded. */
-export function isPageOld(): boolean {
-  return ownVersion !== link.version;
+export function isPageOutdated(): boolean {
+  return ownVersion !== masterConnection.version;
 }
 
-function judge(): void {
-  ownVersion ||= link.version;
-  if (link.state.kind === 'open') {
+function updateStatus(): void {
+  ownVersion ||= masterConnection.version;
+  if (masterConnection.state.kind === 'open') {
     clearTimeout(lossTimer);
     lossTimer = undefined;
     isLost = false;
   } else if (!document.hidden)
     lossTimer ??= setTimeout(() => {
       isLost = true;
-      tellWatchers();
-    }, QUIET_MS);
-  tellWatchers();
+      notifyWatchers();
+    }, LOSS_GRACE_MS);
+  notifyWatchers();
 }
 
 function onVisibility(): void {
   clearTimeout(sleepTimer);
-  if (document.hidden) sleepTimer = setTimeout(() => link.sleep(), HIDDEN_MS);
-  else if (link.state.kind === 'lost') {
-    link.retry();
-    judge();
+  if (document.hidden) sleepTimer = setTimeout(() => masterConnection.sleep(), HIDDEN_MS);
+  else if (masterConnection.state.kind === 'lost') {
+    masterConnection.retry();
+    updateStatus();
   }
 }
 
 /** Whether access is blocked until the user signs in. The connection stays closed until then. */
-let isShut = false;
+let isBlocked = false;
 watchSession(() => {
-  const shuts = currentDoor().kind !== 'open';
-  if (shuts === isShut) return;
-  isShut = shuts;
-  if (isShut) link.sleep();
-  else link.retry();
+  const blocks = currentAccessState().kind !== 'open';
+  if (blocks === isBlocked) return;
+  isBlocked = blocks;
+  if (isBlocked) masterConnection.sleep();
+  else masterConnection.retry();
 });
 
-watchFinger((isDown) => {
+watchTouch((isDown) => {
   isTouched = isDown;
-  if (!isDown) tellWatchers();
+  if (!isDown) notifyWatchers();
 });
 
-link.watch(judge);
+masterConnection.watch(updateStatus);
 document.addEventListener('visibilitychange', onVisibility);
-judge();
+updateStatus();

@@ -1,13 +1,13 @@
 /** External store for one component's subscription. It tracks the request, and freezes while updates are paused. */
-import type { PartFor, PartRequest } from '../protocol.js';
-import type { LivePart } from './link.js';
-import { drawSoon } from './pace.js';
-import { isHeldByUser, isUnderFinger, link, watchLink } from './page-link.js';
+import type { PayloadFor, SubscriptionRequest } from '../protocol.js';
+import type { SubscriptionHandle } from './link.js';
+import { scheduleRender } from './pace.js';
+import { areUpdatesPaused, isTouchActive, masterConnection, watchConnection } from './page-link.js';
 
-export class PartStore<Request extends PartRequest> {
-  private part: LivePart<Request> | undefined;
+export class SubscriptionStore<Request extends SubscriptionRequest> {
+  private part: SubscriptionHandle<Request> | undefined;
   private request = '';
-  private shown: PartFor<Request> | undefined;
+  private shown: PayloadFor<Request> | undefined;
   /** Whether the request has just changed. If so, the next value is shown even while updates are paused. */
   private isNew = false;
   private listener: (() => void) | undefined;
@@ -21,7 +21,7 @@ export class PartStore<Request extends PartRequest> {
     this.request = text;
     this.isNew = true;
     if (request === undefined) this.close();
-    else if (this.part === undefined) this.part = link.open(request, () => drawSoon(this.take));
+    else if (this.part === undefined) this.part = masterConnection.open(request, () => scheduleRender(this.take));
     else this.part.change(request);
   }
 
@@ -35,18 +35,18 @@ export class PartStore<Request extends PartRequest> {
 
   readonly subscribe = (listener: () => void): (() => void) => {
     this.listener = listener;
-    const stopWatching = watchLink(this.take);
+    const stopWatching = watchConnection(this.take);
     return () => {
       this.listener = undefined;
       stopWatching();
     };
   };
 
-  readonly get = (): PartFor<Request> | undefined => this.shown;
+  readonly get = (): PayloadFor<Request> | undefined => this.shown;
 
   private readonly take = (): void => {
     const value = this.part?.value;
-    if (value === this.shown || isUnderFinger() || (isHeldByUser() && !this.isNew)) return;
+    if (value === this.shown || isTouchActive() || (areUpdatesPaused() && !this.isNew)) return;
     this.isNew = false;
     this.shown = value;
     this.listener?.();

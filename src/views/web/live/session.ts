@@ -15,7 +15,7 @@ export interface Session {
   readonly roles?: readonly string[];
 }
 
-export type Door =
+export type UiAccessState =
   | { readonly kind: 'open' }
   /** Sign-in is required. `isOver` is true if a previous session has expired. */
   | { readonly kind: 'closed'; readonly isOver: boolean }
@@ -23,24 +23,24 @@ export type Door =
   | { readonly kind: 'forbidden'; readonly user: string };
 
 /** Sign-in credentials: a user name and password, a token, or a one-time code. */
-export type Shown =
+export type SignInCredentials =
   | { readonly user: string; readonly password: string }
   | { readonly token: string }
   | { readonly code: string };
 
 const API = '/api/mesoctl/v1';
-const KEPT = 'mesoctl-session';
+const STORAGE_KEY = 'mesoctl-session';
 
-let session = readKept();
-let door: Door = { kind: 'open' };
+let session = loadSession();
+let accessState: UiAccessState = { kind: 'open' };
 const watchers = new Set<() => void>();
 
 export function currentSession(): Session | undefined {
   return session;
 }
 
-export function currentDoor(): Door {
-  return door;
+export function currentAccessState(): UiAccessState {
+  return accessState;
 }
 
 /** Calls `onChange` whenever the session or the access state changes. Returns an unsubscribe function. */
@@ -50,41 +50,41 @@ export function watchSession(onChange: () => void): () => void {
 }
 
 /** Returns the session key header. It is sent even if empty, which suppresses the browser's own password dialog. */
-export function keyHeaders(): Readonly<Record<string, string>> {
+export function sessionKeyHeaders(): Readonly<Record<string, string>> {
   return { 'Mesoctl-Key': session?.key ?? '' };
 }
 
 /**
  * Requests a one-time token for a WebSocket or a download, neither of which can carry custom headers. Resolves to
- * undefined if no token is needed or access is denied; `currentDoor` distinguishes the two.
+ * undefined if no token is needed or access is denied; `currentAccessState` distinguishes the two.
  */
-export async function askForPass(): Promise<string | undefined> {
-  const asking = session;
-  const answer = await fetch(`${API}/pass`, { method: 'POST', headers: keyHeaders() });
-  const given = answer.ok ? ((await answer.json()) as { readonly pass: string }) : undefined;
+export async function fetchOneTimeToken(): Promise<string | undefined> {
+  const requestSession = session;
+  const response = await fetch(`${API}/pass`, { method: 'POST', headers: sessionKeyHeaders() });
+  const given = response.ok ? ((await response.json()) as { readonly pass: string }) : undefined;
   // The user signed in or out during the request, so the response belongs to the wrong session.
-  if (session !== asking) return session === undefined ? undefined : askForPass();
+  if (session !== requestSession) return session === undefined ? undefined : fetchOneTimeToken();
   if (given !== undefined) {
-    setDoor({ kind: 'open' });
+    setAccessState({ kind: 'open' });
     return given.pass;
   }
-  if (answer.status === 401) {
+  if (response.status === 401) {
     const code = takeCode();
-    if (code !== undefined && (await signIn({ code })) === '') return askForPass();
+    if (code !== undefined && (await signIn({ code })) === '') return fetchOneTimeToken();
     const isOver = session !== undefined;
-    keep(undefined);
-    setDoor({ kind: 'closed', isOver });
-  } else if (answer.status === 403) setDoor({ kind: 'forbidden', user: session?.user ?? '' });
+    storeSession(undefined);
+    setAccessState({ kind: 'closed', isOver });
+  } else if (response.status === 403) setAccessState({ kind: 'forbidden', user: session?.user ?? '' });
   return undefined;
 }
 
 /** Signs in. Resolves to an error message, or to an empty string on success. */
-export async function signIn(shown: Shown): Promise<string> {
+export async function signIn(credentials: SignInCredentials): Promise<string> {
   try {
-    const answer = await fetch(`${API}/login`, { method: 'POST', body: JSON.stringify(shown) });
-    if (!answer.ok) return await answer.text();
-    keep((await answer.json()) as Session);
-    setDoor({ kind: 'open' });
+    const response = await fetch(`${API}/login`, { method: 'POST', body: JSON.stringify(credentials) });
+    if (!response.ok) return await response.text();
+    storeSession((await response.json()) as Session);
+    setAccessState({ kind: 'open' });
     return '';
   } catch {
     return 'The master does not answer.';
@@ -92,9 +92,9 @@ export async function signIn(shown: Shown): Promise<string> {
 }
 
 export async function signOut(): Promise<void> {
-  await fetch(`${API}/logout`, { method: 'POST', headers: keyHeaders() }).catch(() => undefined);
-  keep(undefined);
-  setDoor({ kind: 'closed', isOver: false });
+  await fetch(`${API}/logout`, { method: 'POST', headers: sessionKeyHeaders() }).catch(() => undefined);
+  storeSession(undefined);
+  setAccessState({ kind: 'closed', isOver: false });
 }
 
 /** Consumes the one-time sign-in code that `mesoctl ui` puts in the URL fragment, which is never sent to a server. */
@@ -105,27 +105,27 @@ function takeCode(): string | undefined {
   return code;
 }
 
-function readKept(): Session | undefined {
+function loadSession(): Session | undefined {
   try {
-    return (JSON.parse(localStorage.getItem(KEPT) ?? 'null') as Session | null) ?? undefined;
+    return (JSON.parse(localStorage.getItem(STORAGE_KEY) ?? 'null') as Session | null) ?? undefined;
   } catch {
     return undefined;
   }
 }
 
-function keep(next: Session | undefined): void {
+function storeSession(next: Session | undefined): void {
   session = next;
   try {
-    if (next === undefined) localStorage.removeItem(KEPT);
-    else localStorage.setItem(KEPT, JSON.stringify(next));
+    if (next === undefined) localStorage.removeItem(STORAGE_KEY);
+    else localStorage.setItem(STORAGE_KEY, JSON.stringify(next));
   } catch {
     // localStorage is unavailable, so the session lasts only until the page is closed.
   }
   for (const onChange of watchers) onChange();
 }
 
-function setDoor(next: Door): void {
-  if (next.kind === door.kind && next.kind === 'open') return;
-  door = next;
+function setAccessState(next: UiAccessState): void {
+  if (next.kind === accessState.kind && next.kind === 'open') return;
+  accessState = next;
   for (const onChange of watchers) onChange();
 }

@@ -1,15 +1,15 @@
 /** Fallback transport without WebSockets: a streaming GET to receive, and POST requests to send (`STREAM_PATH`). */
-import { STREAM_PATH, TAB_HEADER } from '../protocol.js';
-import type { Wire, WireEvents } from './link.js';
+import { STREAM_PATH, CLIENT_KEY_HEADER } from '../protocol.js';
+import type { BrowserTransport, BrowserTransportEvents } from './link.js';
 
 /** Opens the fetch transport. `origin` is the master's `http://host:port`, and `headers` authenticate the user. */
 export function connectByFetch(
   origin: string,
-  { onOpen, onText, onClose }: WireEvents,
+  { onOpen, onText, onClose }: BrowserTransportEvents,
   headers: Readonly<Record<string, string>> = {},
-): Wire {
+): BrowserTransport {
   const url = origin + STREAM_PATH;
-  const ending = new AbortController();
+  const controller = new AbortController();
   const waiting: string[] = [];
   let key: string | undefined;
   let isPosting = false;
@@ -21,22 +21,22 @@ export function connectByFetch(
       waiting.push(text);
       if (!isPosting) void post();
     },
-    close: () => ending.abort(),
+    close: () => controller.abort(),
   };
 
   async function read(): Promise<void> {
-    const { body, ok } = await fetch(url, { headers, signal: ending.signal, cache: 'no-store' });
+    const { body, ok } = await fetch(url, { headers, signal: controller.signal, cache: 'no-store' });
     if (!ok || body === null) return;
     const reader = body.pipeThrough(new TextDecoderStream()).getReader();
     let rest = '';
     for (let part = await reader.read(); !part.done; part = await reader.read()) {
       const lines = (rest + part.value).split('\n');
       rest = lines.pop() ?? '';
-      for (const line of lines) take(line);
+      for (const line of lines) onLine(line);
     }
   }
 
-  function take(line: string): void {
+  function onLine(line: string): void {
     if (key !== undefined) onText(line);
     else {
       key = JSON.parse(line) as string;
@@ -47,17 +47,17 @@ export function connectByFetch(
   /** Sends queued messages with one request at a time, to preserve their order. */
   async function post(): Promise<void> {
     isPosting = true;
-    while (waiting.length > 0 && key !== undefined && !ending.signal.aborted) {
+    while (waiting.length > 0 && key !== undefined && !controller.signal.aborted) {
       const request = {
         method: 'POST',
-        headers: { ...headers, [TAB_HEADER]: key },
+        headers: { ...headers, [CLIENT_KEY_HEADER]: key },
         body: waiting.splice(0).join('\n'),
       };
       const isTaken = await fetch(url, request).then(
         ({ ok }) => ok,
         () => false,
       );
-      if (!isTaken) ending.abort();
+      if (!isTaken) controller.abort();
     }
     isPosting = false;
   }

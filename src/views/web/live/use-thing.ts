@@ -1,18 +1,18 @@
 /** Hook that subscribes to one entity for its detail page. */
 import { useState } from 'react';
-import type { TableName, ThingPart } from '../protocol.js';
-import { usePart } from './hooks.js';
+import type { TableName, EntityPayload } from '../protocol.js';
+import { useSubscription } from './hooks.js';
 
 /**
  * Returns the entity, or undefined until it is known whether it exists. Keeps the previous value while the master
  * resynchronizes, so that form input and terminal sessions on the page survive.
  */
-export function useThing(table: TableName, key: string): ThingPart | undefined {
-  const thing = usePart({ part: 'thing', table, key });
-  const cluster = usePart({ part: 'cluster' });
-  const [known, setKnown] = useState<ThingPart>();
-  const isSure = thing !== undefined && (thing.row !== null || cluster?.connection.kind === 'live');
+export function useEntity(table: TableName, key: string): EntityPayload | undefined {
+  const entity = useSubscription({ part: 'thing', table, key });
+  const cluster = useSubscription({ part: 'cluster' });
+  const [known, setKnown] = useState<EntityPayload>();
+  const isSure = entity !== undefined && (entity.row !== null || cluster?.connection.kind === 'live');
   if (!isSure) return known;
-  if (thing !== known) setKnown(thing);
-  return thing;
+  if (entity !== known) setKnown(entity);
+  return entity;
 }

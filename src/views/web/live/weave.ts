@@ -1,17 +1,17 @@
 /** Applies the master's patches to a subscription value. Unchanged rows keep their object identity. Pure. */
-import type { PartUpdate, Weave } from '../protocol.js';
+import type { SubscriptionPatch, ListPatch } from '../protocol.js';
 
-type Part = Readonly<Record<string, unknown>>;
+type Payload = Readonly<Record<string, unknown>>;
 
 /** Returns `before` with `update` applied. If `before` is undefined, the update is the complete value. */
-export function mergePart(before: Part | undefined, update: PartUpdate): Part {
+export function applySubscriptionPatch(before: Payload | undefined, update: SubscriptionPatch): Payload {
   const { rows, ...fields } = update;
   if (rows === undefined) return { ...before, ...fields };
   const known = before?.rows;
-  return { ...before, ...fields, rows: weave(Array.isArray(known) ? known : [], rows) };
+  return { ...before, ...fields, rows: applyListPatch(Array.isArray(known) ? known : [], rows) };
 }
 
-function weave(before: readonly unknown[], update: Weave<unknown>): readonly unknown[] {
+function applyListPatch(before: readonly unknown[], update: ListPatch<unknown>): readonly unknown[] {
   const rows: unknown[] = [];
   for (const item of update) {
     if (!isRun(item)) rows.push(item);

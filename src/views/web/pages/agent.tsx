@@ -1,29 +1,29 @@
 /** Agent detail page: status, resources by role, tasks, recent events, and actions that take it out of service. */
 import { formatCounted, formatTime } from '../../../base/text/format.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
-import { hasSome } from '../../facts/amounts.js';
+import { hasNonZeroAmount } from '../../facts/amounts.js';
 import { Age } from '../live/age.js';
-import { useAnswer, usePart } from '../live/hooks.js';
-import { useThing } from '../live/use-thing.js';
-import { capacityKeys, Legend } from '../parts/band.js';
-import { Capacity } from '../parts/capacity.js';
+import { useRequest, useSubscription } from '../live/hooks.js';
+import { useEntity } from '../live/use-thing.js';
+import { capacityLegendKeys, Legend } from '../parts/band.js';
+import { CapacityTable } from '../parts/capacity.js';
 import { DaemonLog } from '../parts/daemon-log.js';
-import { secondsOf } from '../parts/fact-time.js';
-import { History } from '../parts/history.js';
-import { Facts, Panel } from '../parts/panel.js';
-import { Loading, Say } from '../parts/say.js';
+import { parseUnixSeconds } from '../parts/fact-time.js';
+import { EntityEventsPanel } from '../parts/history.js';
+import { PropertyList, Panel } from '../parts/panel.js';
+import { Loading, EmptyState } from '../parts/say.js';
 import { Tabs } from '../parts/tabs.js';
-import type { Amounts, TableRow, ThingPart } from '../protocol.js';
+import type { Amounts, TableRow, EntityPayload } from '../protocol.js';
 import type { PageProps } from '../routes.js';
 import { Page } from '../shell/page.js';
 import { Link } from '../shell/router.js';
 import { LiveTable, useTable } from '../table/live-table.js';
-import { TASK_COLUMNS, TASK_FACTS } from '../table/task-columns.js';
+import { TASK_COLUMNS, TASK_JSON_FIELDS } from '../table/task-columns.js';
 import { AgentActions } from './agent/agent-actions.js';
 import { AgentRoles, type RoleAmounts } from './agent/agent-roles.js';
 
 /** An agent's fields, in the format of `mesoctl agent show --json`. */
-interface AgentFacts {
+interface AgentRecord {
   readonly id: string;
   readonly hostname: string | null;
   readonly state: string;
@@ -55,57 +55,57 @@ interface AgentDetail {
 }
 
 export default function Agent({ params: { agent: id = '' } }: PageProps) {
-  const thing = useThing('agents', id);
-  const cluster = usePart({ part: 'cluster' });
-  if (thing === undefined) return <Loading lines={12} />;
-  if (thing.row === null) return <NoAgent id={id} />;
-  return <KnownAgent thing={thing} row={thing.row} cluster={cluster?.name ?? ''} />;
+  const entity = useEntity('agents', id);
+  const cluster = useSubscription({ part: 'cluster' });
+  if (entity === undefined) return <Loading lines={12} />;
+  if (entity.row === null) return <NoAgent id={id} />;
+  return <KnownAgent thing={entity} row={entity.row} cluster={cluster?.name ?? ''} />;
 }
 
 function NoAgent({ id }: { readonly id: string }) {
   return (
     <Page title="There is no such agent" command="mesoctl agent list" crumbs={<Link to="/agents">Agents</Link>}>
-      <Say title="No agent has this id">
+      <EmptyState title="No agent has this id">
         <code>{id}</code> is not known to the master: it has left the cluster, or joined it anew under another id.
-      </Say>
+      </EmptyState>
     </Page>
   );
 }
 
 interface KnownAgentProps {
-  readonly thing: ThingPart;
+  readonly thing: EntityPayload;
   readonly row: TableRow;
   readonly cluster: string;
 }
 
 function KnownAgent({ thing, row, cluster }: KnownAgentProps) {
-  const facts = row.facts as unknown as AgentFacts;
-  const { id, total, free, tasks } = facts;
+  const record = row.facts as unknown as AgentRecord;
+  const { id, total, free, tasks } = record;
   const isGone = thing.state === 'gone';
-  const answer = useAnswer(isGone ? undefined : { ask: 'detail', table: 'agents', key: id }, tasks);
-  const detail = answer.state === 'answered' ? (answer.value as unknown as AgentDetail) : undefined;
-  const name = facts.hostname ?? id;
-  const hasOthers = hasSome(facts.others);
+  const response = useRequest(isGone ? undefined : { ask: 'detail', table: 'agents', key: id }, tasks);
+  const detail = response.state === 'answered' ? (response.value as unknown as AgentDetail) : undefined;
+  const name = record.hostname ?? id;
+  const hasOthers = hasNonZeroAmount(record.others);
   return (
     <Page
-      {...headOf(facts, name, isGone)}
+      {...headOf(record, name, isGone)}
       severity={isGone ? 'unknown' : row.severity}
       crumbs={<Link to="/agents">Agents</Link>}
       command={shellCommand(['mesoctl', 'agent', 'show', name])}
       actions={
-        isGone ? undefined : <AgentActions id={id} name={name} state={facts.state} tasks={tasks} cluster={cluster} />
+        isGone ? undefined : <AgentActions id={id} name={name} state={record.state} tasks={tasks} cluster={cluster} />
       }
     >
       <div className="cols">
         <div className="w8">
           {total !== null && free !== null && (
-            <Panel title="Resources" side={<Legend parts={capacityKeys(hasOthers)} />}>
-              <Capacity
+            <Panel title="Resources" side={<Legend parts={capacityLegendKeys(hasOthers)} />}>
+              <CapacityTable
                 caption={`Resources of ${name}`}
                 whole="Of this agent"
-                {...facts}
+                {...record}
                 total={total}
-                others={hasOthers ? facts.others : undefined}
+                others={hasOthers ? record.others : undefined}
                 free={free}
               />
             </Panel>
@@ -114,10 +114,10 @@ function KnownAgent({ thing, row, cluster }: KnownAgentProps) {
         </div>
         <div className="w4">
           <Panel title="Facts">
-            <AgentFactList facts={facts} detail={detail} />
+            <AgentProperties facts={record} detail={detail} />
           </Panel>
           {detail !== undefined && <AgentRoles roles={detail.roles} />}
-          <History about={id} />
+          <EntityEventsPanel about={id} />
         </div>
       </div>
     </Page>
@@ -125,7 +125,7 @@ function KnownAgent({ thing, row, cluster }: KnownAgentProps) {
 }
 
 /** The phrase that follows the agent's name in the heading, for each abnormal state. */
-const STANDINGS: Readonly<Record<string, string>> = {
+const STATE_PHRASES: Readonly<Record<string, string>> = {
   FULL: 'has no room',
   UNREACHABLE: 'does not answer',
   DISCONNECTED: 'has lost its link',
@@ -144,35 +144,35 @@ const MEANINGS: Readonly<Record<string, string>> = {
   DEACTIVATED: 'Nothing of it is offered. What runs there goes on.',
 };
 
-function headOf({ state, full, since, tasks }: AgentFacts, name: string, isGone: boolean) {
+function headOf({ state, full, since, tasks }: AgentRecord, name: string, isGone: boolean) {
   if (isGone) return { title: `${name} has left the cluster`, lead: 'This is how it was last seen.' };
-  const standing = STANDINGS[state];
+  const phrase = STATE_PHRASES[state];
   const left = state === 'DRAINING' ? `: ${formatCounted(tasks, 'task')} left` : '';
   const meaning = full === null ? MEANINGS[state] : `It takes no tasks until there is room again: ${full}.`;
   const runs =
     tasks === 0 ? 'Nothing runs on it.' : `${formatCounted(tasks, 'task')} ${tasks === 1 ? 'runs' : 'run'} on it.`;
   return {
-    title: standing === undefined ? name : `${name} ${standing}${left}`,
+    title: phrase === undefined ? name : `${name} ${phrase}${left}`,
     lead: (
       <>
-        {standing === undefined ? 'Active for' : 'For'} <Age at={secondsOf(since)} />. {meaning ?? runs}
+        {phrase === undefined ? 'Active for' : 'For'} <Age at={parseUnixSeconds(since)} />. {meaning ?? runs}
       </>
     ),
   };
 }
 
-interface AgentFactListProps {
-  readonly facts: AgentFacts;
+interface AgentPropertiesProps {
+  readonly facts: AgentRecord;
   readonly detail: AgentDetail | undefined;
 }
 
-function AgentFactList({ facts, detail }: AgentFactListProps) {
+function AgentProperties({ facts, detail }: AgentPropertiesProps) {
   const { id, ip, port, attributes, registered_at, mesoctl_version } = facts;
   const networks = detail?.networks.map(({ name, kind, problem }) =>
     problem === null ? (name ?? kind) : `${name ?? kind} (${problem})`,
   );
   return (
-    <Facts
+    <PropertyList
       facts={[
         ['Id', <code key="id">{id}</code>],
         ['Address', ip !== null && <code>{ip.includes(':') ? `[${ip}]:${port}` : `${ip}:${port}`}</code>],
@@ -183,7 +183,7 @@ function AgentFactList({ facts, detail }: AgentFactListProps) {
             .join(', '),
         ],
         ['Version', mesoctl_version ?? ''],
-        ['Registered', formatTime(secondsOf(registered_at))],
+        ['Registered', formatTime(parseUnixSeconds(registered_at))],
         ['Networks', networks?.join(', ')],
         [
           'Containers',
@@ -208,7 +208,7 @@ function AgentTasks({ id, name }: { readonly id: string; readonly name: string }
   const view = useTable({
     table: 'tasks',
     columns: COLUMNS,
-    facts: TASK_FACTS,
+    facts: TASK_JSON_FIELDS,
     filter: `agent_id==${id}`,
     isFolded: true,
   });
@@ -216,7 +216,7 @@ function AgentTasks({ id, name }: { readonly id: string; readonly name: string }
     <LiveTable
       view={view}
       caption={`Tasks on ${name}`}
-      empty={<Say title="No tasks">None runs here, and the master remembers none that did.</Say>}
+      empty={<EmptyState title="No tasks">None runs here, and the master remembers none that did.</EmptyState>}
     />
   );
 }

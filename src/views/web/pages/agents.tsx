@@ -1,31 +1,31 @@
 /** Agent list page, as a table or a map. The heading summarizes unavailable agents and free resources. */
 import { formatCount, formatCounted, formatScalar, formatSize } from '../../../base/text/format.js';
-import { hasSome } from '../../facts/amounts.js';
-import { usePart } from '../live/hooks.js';
-import { PartOf, SizeOf } from '../parts/amount.js';
-import { Band, capacityKeys, Legend } from '../parts/band.js';
+import { hasNonZeroAmount } from '../../facts/amounts.js';
+import { useSubscription } from '../live/hooks.js';
+import { CountOfTotal, SizeOfTotal } from '../parts/amount.js';
+import { CapacityBar, capacityLegendKeys, Legend } from '../parts/band.js';
 import { NoAgents } from '../parts/no-agents.js';
 import { Loading } from '../parts/say.js';
-import { stateWord } from '../parts/state.js';
-import type { Amounts, Severity, TableRow, TotalsPart } from '../protocol.js';
+import { formatStateLabel } from '../parts/state.js';
+import type { Amounts, Severity, TableRow, TotalsPayload } from '../protocol.js';
 import { Page } from '../shell/page.js';
-import { changeQuery, Link, useQuery } from '../shell/router.js';
+import { changeQuery, Link, useQueryParam } from '../shell/router.js';
 import { cellText, fieldColumn, type LiveColumn } from '../table/columns.js';
-import { type Choice, FilterBar } from '../table/filter-bar.js';
-import { LiveTable, ShownCount, useTable } from '../table/live-table.js';
-import { NothingFits } from '../table/nothing-fits.js';
+import { type FilterPreset, FilterBar } from '../table/filter-bar.js';
+import { LiveTable, RowCount, useTable } from '../table/live-table.js';
+import { NoFilterMatches } from '../table/nothing-fits.js';
 import { AGENT_COLUMN, STATE_COLUMN } from '../table/thing-columns.js';
 import { AgentsMap } from './agents/agents-map.js';
-import { countAnswering } from './cluster-words.js';
+import { countConnectedAgents } from './cluster-words.js';
 
 const COLUMNS: readonly LiveColumn[] = [
   AGENT_COLUMN,
   STATE_COLUMN,
   fieldColumn('tasks', 'Tasks', 'd', { style: 'num', label: 'tasks' }),
   fieldColumn('cpu', 'CPU', 'c', { style: 'num', label: 'cpu', cell: (row) => amountOf(row, 'cpus') }),
-  bandColumn('cpus', 'CPU allocated'),
+  barColumn('cpus', 'CPU allocated'),
   fieldColumn('mem', 'Memory', 'x', { style: 'num', cell: (row) => amountOf(row, 'mem_mb') }),
-  bandColumn('mem_mb', 'Memory allocated'),
+  barColumn('mem_mb', 'Memory allocated'),
   fieldColumn('disk', 'Disk', 'x', { style: 'num lo' }),
   fieldColumn('attributes', 'Attributes', 'x', {
     style: 'flex lo',
@@ -33,7 +33,7 @@ const COLUMNS: readonly LiveColumn[] = [
   }),
   fieldColumn('age', 'Since', 'x', { style: 'num lo' }),
 ];
-const FACTS = ['total', 'allocated', 'offered', 'others'];
+const JSON_FIELDS = ['total', 'allocated', 'offered', 'others'];
 
 function amountsOf({ facts }: TableRow, name: string): Amounts | null {
   return (facts[name] ?? null) as Amounts | null;
@@ -43,10 +43,10 @@ function amountOf(row: TableRow, name: 'cpus' | 'mem_mb') {
   const whole = amountsOf(row, 'total')?.[name] ?? 0;
   const part = amountsOf(row, 'allocated')?.[name] ?? 0;
   if (whole === 0) return '';
-  return name === 'cpus' ? <PartOf part={part} whole={whole} /> : <SizeOf part={part} whole={whole} />;
+  return name === 'cpus' ? <CountOfTotal part={part} whole={whole} /> : <SizeOfTotal part={part} whole={whole} />;
 }
 
-function bandColumn(name: 'cpus' | 'mem_mb', heading: string): LiveColumn {
+function barColumn(name: 'cpus' | 'mem_mb', heading: string): LiveColumn {
   return {
     heading,
     isHeadingHidden: true,
@@ -57,14 +57,14 @@ function bandColumn(name: 'cpus' | 'mem_mb', heading: string): LiveColumn {
       const allocated = amountsOf(row, 'allocated')?.[name] ?? 0;
       const offered = amountsOf(row, 'offered')?.[name] ?? 0;
       const others = amountsOf(row, 'others')?.[name] ?? 0;
-      return total > 0 && <Band size="thin" total={total} allocated={allocated} offered={offered} others={others} />;
+      return total > 0 && <CapacityBar size="thin" total={total} allocated={allocated} offered={offered} others={others} />;
     },
   };
 }
 
 export default function Agents() {
-  const totals = usePart({ part: 'totals' });
-  const [view] = useQuery('view');
+  const totals = useSubscription({ part: 'totals' });
+  const [view] = useQueryParam('view');
   const names = useNames();
   if (totals === undefined) return <Loading lines={12} />;
   const isMap = view === 'map';
@@ -88,9 +88,9 @@ function Views({ isMap }: { readonly isMap: boolean }) {
   );
 }
 
-function AgentTable({ totals }: { readonly totals: TotalsPart }) {
-  const [filter, setFilter] = useQuery('filter');
-  const view = useTable({ table: 'agents', columns: COLUMNS, facts: FACTS, filter });
+function AgentTable({ totals }: { readonly totals: TotalsPayload }) {
+  const [filter, setFilter] = useQueryParam('filter');
+  const view = useTable({ table: 'agents', columns: COLUMNS, facts: JSON_FIELDS, filter });
   return (
     <>
       <FilterBar
@@ -101,19 +101,19 @@ function AgentTable({ totals }: { readonly totals: TotalsPart }) {
         choices={choicesOf(totals)}
         onChange={setFilter}
       >
-        <Legend parts={capacityKeys(hasSome(totals.others))} />
-        <ShownCount view={view} noun="agents" />
+        <Legend parts={capacityLegendKeys(hasNonZeroAmount(totals.others))} />
+        <RowCount view={view} noun="agents" />
       </FilterBar>
       <LiveTable
         view={view}
         caption="Agents"
-        empty={<NothingFits noun="agent" filter={filter} onClear={() => setFilter('')} />}
+        empty={<NoFilterMatches noun="agent" filter={filter} onClear={() => setFilter('')} />}
       />
     </>
   );
 }
 
-interface Trouble {
+interface AbnormalState {
   readonly state: string;
   readonly severity: Severity;
   readonly one: string;
@@ -121,7 +121,7 @@ interface Trouble {
 }
 
 /** The abnormal agent states with their heading phrases, most severe first. */
-const TROUBLES: readonly Trouble[] = [
+const ABNORMAL_STATES: readonly AbnormalState[] = [
   { state: 'UNREACHABLE', severity: 'unknown', one: 'does not answer', several: 'do not answer' },
   { state: 'DISCONNECTED', severity: 'unknown', one: 'has lost its link', several: 'have lost their links' },
   { state: 'RECOVERED', severity: 'waiting', one: 'is not back yet', several: 'are not back yet' },
@@ -130,10 +130,10 @@ const TROUBLES: readonly Trouble[] = [
   { state: 'DEACTIVATED', severity: 'waiting', one: 'is deactivated', several: 'are deactivated' },
 ];
 
-function choicesOf(totals: TotalsPart): readonly Choice[] {
-  const states = TROUBLES.flatMap(({ state, severity }): readonly Choice[] => {
+function choicesOf(totals: TotalsPayload): readonly FilterPreset[] {
+  const states = ABNORMAL_STATES.flatMap(({ state, severity }): readonly FilterPreset[] => {
     const count = totals.agents[state] ?? 0;
-    const name = stateWord(state);
+    const name = formatStateLabel(state);
     return count === 0 ? [] : [{ name, severity, count, filter: `state==${name.toLowerCase()}` }];
   });
   return [
@@ -143,15 +143,15 @@ function choicesOf(totals: TotalsPart): readonly Choice[] {
   ];
 }
 
-const MOST_NAMES = 50;
+const MAX_NAMES = 50;
 
 /** Returns the hostnames of the agents in abnormal states, grouped by state. */
 function useNames(): ReadonlyMap<string, readonly string[]> {
-  const part = usePart({
+  const part = useSubscription({
     part: 'table',
     table: 'agents',
     from: 0,
-    count: MOST_NAMES,
+    count: MAX_NAMES,
     filter: 'severity!=normal',
     columns: ['host', 'state'],
   });
@@ -160,24 +160,24 @@ function useNames(): ReadonlyMap<string, readonly string[]> {
 }
 
 /** Builds the page heading, which summarizes the agents in each abnormal state. */
-function headOf(totals: TotalsPart, names: ReadonlyMap<string, readonly string[]>) {
+function headOf(totals: TotalsPayload, names: ReadonlyMap<string, readonly string[]>) {
   const { agentCount, agents, free } = totals;
-  const troubles = TROUBLES.filter(({ state }) => (agents[state] ?? 0) > 0);
-  const room = `${formatScalar(free.cpus)} cpus and ${formatSize(free.mem_mb)} of memory are free.`;
+  const abnormal = ABNORMAL_STATES.filter(({ state }) => (agents[state] ?? 0) > 0);
+  const freeText = `${formatScalar(free.cpus)} cpus and ${formatSize(free.mem_mb)} of memory are free.`;
   if (agentCount === 0) return { title: 'Agents' };
-  if (troubles.length === 0)
+  if (abnormal.length === 0)
     return {
       title: agentCount === 1 ? 'The agent answers' : `All ${formatCount(agentCount)} agents answer`,
-      lead: room,
+      lead: freeText,
     };
-  const clauses = troubles.map(({ state, one, several }) => {
+  const clauses = abnormal.map(({ state, one, several }) => {
     const count = agents[state] ?? 0;
     if (count > 1) return `${formatCounted(count, 'agent')} ${several}`;
     return `${names.get(state)?.[0] ?? '1 agent'} ${one}`;
   });
   return {
     title: clauses.join(', '),
-    severity: troubles[0]?.severity ?? 'normal',
-    lead: `${formatCount(countAnswering(totals))} of ${formatCounted(agentCount, 'agent')} answer. ${room}`,
+    severity: abnormal[0]?.severity ?? 'normal',
+    lead: `${formatCount(countConnectedAgents(totals))} of ${formatCounted(agentCount, 'agent')} answer. ${freeText}`,
   };
 }

@@ -2,28 +2,28 @@
 import './apps/apps.css';
 import { formatCount, formatScalar, formatTime } from '../../../base/text/format.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
-import { headOfApp, shortInstance } from '../../facts/app-words.js';
+import { appHeadline, shortInstanceId } from '../../facts/app-words.js';
 import type { AppRow, AppVersion, InstanceRow } from '../../facts/service-rows.js';
-import type { AppPart } from '../apps-protocol.js';
+import type { AppPayload } from '../apps-protocol.js';
 import { Age } from '../live/age.js';
-import { usePart } from '../live/hooks.js';
+import { useSubscription } from '../live/hooks.js';
 import { Size } from '../parts/amount.js';
-import { Facts, Panel } from '../parts/panel.js';
-import { Say } from '../parts/say.js';
-import { Mark } from '../parts/state.js';
-import { pathOfThing, ThingLink } from '../parts/thing-link.js';
+import { PropertyList, Panel } from '../parts/panel.js';
+import { EmptyState } from '../parts/say.js';
+import { StatusLabel } from '../parts/state.js';
+import { entityPath, EntityLink } from '../parts/thing-link.js';
 import type { PageProps } from '../routes.js';
 import { Page } from '../shell/page.js';
 import { Link } from '../shell/router.js';
 import type { GridColumn } from '../table/columns.js';
 import { Grid } from '../table/grid.js';
 import { AppActions, RollBack, RolloutSteps } from './apps/app-actions.js';
-import { TaskDoors, TaskLink } from './apps/app-links.js';
-import { NoServices, NotAsked } from './apps/no-services.js';
+import { TaskLogAndShellLinks, TaskLink } from './apps/app-links.js';
+import { NoServices, ServicesErrorBanner } from './apps/no-services.js';
 
 export default function App({ params: { app: name = '' } }: PageProps) {
-  const part = usePart({ part: 'app', app: `/${name}` });
-  const cluster = usePart({ part: 'cluster' });
+  const part = useSubscription({ part: 'app', app: `/${name}` });
+  const cluster = useSubscription({ part: 'cluster' });
   const command = shellCommand(['mesoctl', 'app', 'show', name]);
   if (part?.row == null) {
     if (part === undefined || part.services === 'none' || part.error !== '')
@@ -36,15 +36,15 @@ export default function App({ params: { app: name = '' } }: PageProps) {
 function NoApp({ name }: { readonly name: string }) {
   return (
     <Page title="There is no such app" command="mesoctl app list" crumbs={<Link to="/apps">Apps</Link>}>
-      <Say title="No app has this id">
+      <EmptyState title="No app has this id">
         Nobody has <code>/{name}</code>, or you may not see it.
-      </Say>
+      </EmptyState>
     </Page>
   );
 }
 
 interface KnownAppProps {
-  readonly part: AppPart;
+  readonly part: AppPayload;
   readonly row: AppRow;
   readonly cluster: string;
   readonly command: string;
@@ -53,12 +53,12 @@ interface KnownAppProps {
 function KnownApp({ part, row, cluster, command }: KnownAppProps) {
   return (
     <Page
-      {...headOfApp(row)}
+      {...appHeadline(row)}
       crumbs={<Link to="/apps">Apps</Link>}
       command={command}
       actions={<AppActions row={row} part={part} cluster={cluster} />}
     >
-      <NotAsked error={part.error} />
+      <ServicesErrorBanner error={part.error} />
       {part.rollout !== null && <Rollout part={part} row={row} />}
       <Instances part={part} />
       <div className="cols">
@@ -67,7 +67,7 @@ function KnownApp({ part, row, cluster, command }: KnownAppProps) {
         </div>
         <div className="w4">
           <Panel title="Facts">
-            <AppFacts part={part} row={row} />
+            <AppProperties part={part} row={row} />
           </Panel>
         </div>
       </div>
@@ -76,7 +76,7 @@ function KnownApp({ part, row, cluster, command }: KnownAppProps) {
 }
 
 /** Rollout progress as one square per instance: filled for new, empty for old, and dashed while in transition. */
-function Rollout({ part, row }: { readonly part: AppPart; readonly row: AppRow }) {
+function Rollout({ part, row }: { readonly part: AppPayload; readonly row: AppRow }) {
   const { rollout, rows } = part;
   if (rollout === null) return null;
   return (
@@ -100,27 +100,27 @@ function Rollout({ part, row }: { readonly part: AppPart; readonly row: AppRow }
 
 /** Sorts new instances before old ones, and ready instances first within each version. */
 function compareSquares(a: InstanceRow, b: InstanceRow): number {
-  const place = ({ isOld, severity }: InstanceRow) => 2 * Number(isOld) + Number(severity !== 'normal');
-  return place(a) - place(b);
+  const rank = ({ isOld, severity }: InstanceRow) => 2 * Number(isOld) + Number(severity !== 'normal');
+  return rank(a) - rank(b);
 }
 
 function Square({ instance: { isOld, severity, state, task } }: { readonly instance: InstanceRow }) {
-  const words = `${isOld ? 'old' : 'new'} version, ${state.toLowerCase()}`;
+  const label = `${isOld ? 'old' : 'new'} version, ${state.toLowerCase()}`;
   const style = severity === 'normal' ? (isOld ? 'old' : 'new') : severity;
   if (task === '')
     return (
-      <span className={style} title={words}>
-        <span className="sr">{words}</span>
+      <span className={style} title={label}>
+        <span className="sr">{label}</span>
       </span>
     );
   return (
-    <Link className={style} to={pathOfThing('tasks', task)} title={words}>
-      <span className="sr">{words}</span>
+    <Link className={style} to={entityPath('tasks', task)} title={label}>
+      <span className="sr">{label}</span>
     </Link>
   );
 }
 
-function Instances({ part: { instanceCount, rollout, rows } }: { readonly part: AppPart }) {
+function Instances({ part: { instanceCount, rollout, rows } }: { readonly part: AppPayload }) {
   return (
     <Panel title="Instances" about={instanceCount === 0 ? undefined : `${formatCount(instanceCount)}, problems first`}>
       {rows.length === 0 && <p className="hint">It has none now.</p>}
@@ -138,23 +138,23 @@ function Instances({ part: { instanceCount, rollout, rows } }: { readonly part: 
 }
 
 const COLUMNS: readonly GridColumn<InstanceRow>[] = [
-  { heading: 'Instance', place: 'a', cell: ({ key, task }) => <TaskLink task={task}>{shortInstance(key)}</TaskLink> },
-  { heading: 'State', place: 'b', cell: ({ severity, state }) => <Mark severity={severity}>{state}</Mark> },
+  { heading: 'Instance', place: 'a', cell: ({ key, task }) => <TaskLink task={task}>{shortInstanceId(key)}</TaskLink> },
+  { heading: 'State', place: 'b', cell: ({ severity, state }) => <StatusLabel severity={severity}>{state}</StatusLabel> },
   { heading: 'Note', isHeadingHidden: true, place: 'e', style: 'flex', cell: ({ note }) => note },
   {
     heading: 'Output',
     isHeadingHidden: true,
     place: 'c',
-    cell: ({ state, task }) => <TaskDoors task={task} isLive={state !== 'Starting' && state !== 'Unreachable'} />,
+    cell: ({ state, task }) => <TaskLogAndShellLinks task={task} isLive={state !== 'Starting' && state !== 'Unreachable'} />,
   },
   {
     heading: 'Agent',
     place: 'x',
     style: 'name',
     cell: ({ agentId, host }) => (
-      <ThingLink table="agents" id={agentId}>
+      <EntityLink table="agents" id={agentId}>
         {host}
-      </ThingLink>
+      </EntityLink>
     ),
   },
   { heading: 'Address', place: 'x', style: 'lo', cell: ({ address }) => address !== '' && <code>{address}</code> },
@@ -167,7 +167,7 @@ const VERSION: GridColumn<InstanceRow> = {
 };
 
 interface VersionsProps {
-  readonly part: AppPart;
+  readonly part: AppPayload;
   readonly row: AppRow;
   readonly cluster: string;
 }
@@ -194,11 +194,11 @@ function Versions({ part, row, cluster }: VersionsProps) {
   );
 }
 
-function AppFacts({ part, row }: { readonly part: AppPart; readonly row: AppRow }) {
+function AppProperties({ part, row }: { readonly part: AppPayload; readonly row: AppRow }) {
   const { addresses, program, role } = part;
   const { changedAt, cpus, failure, memMb } = row;
   return (
-    <Facts
+    <PropertyList
       facts={[
         ['Runs', program !== '' && <code>{program}</code>],
         [
@@ -209,9 +209,9 @@ function AppFacts({ part, row }: { readonly part: AppPart; readonly row: AppRow 
         ],
         [
           'Role',
-          <ThingLink key="role" table="roles" id={role}>
+          <EntityLink key="role" table="roles" id={role}>
             {role}
-          </ThingLink>,
+          </EntityLink>,
         ],
         ['Addresses', addresses.length > 0 && <code>{addresses.join(' ')}</code>],
         ['Changed', formatTime(changedAt)],

@@ -1,40 +1,40 @@
 /** List page for apps and jobs, with their states and the reasons for waits and rollouts. */
 import { formatCount, formatCounted, formatScalar } from '../../../base/text/format.js';
-import { FIRST_APP, FIRST_JOB, headOfApps } from '../../facts/app-words.js';
+import { EXAMPLE_APP_COMMAND, EXAMPLE_JOB_COMMAND, appListHeadline } from '../../facts/app-words.js';
 import type { AppRow, JobRow } from '../../facts/service-rows.js';
-import type { AppsPart, JobsPart } from '../apps-protocol.js';
-import { Age, Left } from '../live/age.js';
-import { usePart } from '../live/hooks.js';
-import { PartOf, Size } from '../parts/amount.js';
-import { Band } from '../parts/band.js';
-import { Find } from '../parts/find.js';
+import type { AppsPayload, JobsPayload } from '../apps-protocol.js';
+import { Age, TimeRemaining } from '../live/age.js';
+import { useSubscription } from '../live/hooks.js';
+import { CountOfTotal, Size } from '../parts/amount.js';
+import { CapacityBar } from '../parts/band.js';
+import { SearchInput } from '../parts/find.js';
 import { Panel } from '../parts/panel.js';
-import { Loading, Say } from '../parts/say.js';
-import { capital, Mark, stateWord } from '../parts/state.js';
+import { Loading, EmptyState } from '../parts/say.js';
+import { capitalize, StatusLabel, formatStateLabel } from '../parts/state.js';
 import { Page } from '../shell/page.js';
-import { useQuery } from '../shell/router.js';
+import { useQueryParam } from '../shell/router.js';
 import type { GridColumn } from '../table/columns.js';
 import { Grid } from '../table/grid.js';
 import { AppLink, JobLink } from './apps/app-links.js';
-import { NoServices, NotAsked } from './apps/no-services.js';
+import { NoServices, ServicesErrorBanner } from './apps/no-services.js';
 
 const FEW = 100;
 const MANY = 500;
 
 export default function Apps() {
-  const [text, setText] = useQuery('filter');
-  const [shown, setShown] = useQuery('rows');
-  const part = usePart({ part: 'apps', text, count: shown === 'more' ? MANY : FEW });
+  const [text, setText] = useQueryParam('filter');
+  const [shown, setShown] = useQueryParam('rows');
+  const part = useSubscription({ part: 'apps', text, count: shown === 'more' ? MANY : FEW });
   const isHere = part !== undefined && part.services === 'here' && (part.error === '' || part.total > 0);
-  const jobs = usePart(isHere ? { part: 'jobs' } : undefined);
+  const jobs = useSubscription(isHere ? { part: 'jobs' } : undefined);
   if (!isHere) return <NoServices part={part} title="Apps" command="mesoctl app list" />;
   return (
-    <Page {...headOfApps(part)} command="mesoctl app list">
-      <NotAsked error={part.error} />
+    <Page {...appListHeadline(part)} command="mesoctl app list">
+      <ServicesErrorBanner error={part.error} />
       <Panel title="All apps" about={`${formatCount(part.total)}, problems first`}>
         {part.total > 0 && (
           <div className="filters">
-            <Find aria-label="Filter" placeholder="Filter: a part of an id, waiting" value={text} onFind={setText} />
+            <SearchInput aria-label="Filter" placeholder="Filter: a part of an id, waiting" value={text} onFind={setText} />
           </div>
         )}
         <AppTable part={part} text={text} />
@@ -56,14 +56,14 @@ export default function Apps() {
   );
 }
 
-function AppTable({ part, text }: { readonly part: AppsPart; readonly text: string }) {
+function AppTable({ part, text }: { readonly part: AppsPayload; readonly text: string }) {
   if (part.rows.length > 0)
     return <Grid caption="Apps" columns={APP_COLUMNS} rows={part.rows} keyOf={({ key }) => key} />;
-  if (part.total > 0) return <Say title={`No app fits ${text}`} />;
+  if (part.total > 0) return <EmptyState title={`No app fits ${text}`} />;
   return (
-    <Say title="No apps yet">
-      Try one: <code className="copy">{FIRST_APP}</code>
-    </Say>
+    <EmptyState title="No apps yet">
+      Try one: <code className="copy">{EXAMPLE_APP_COMMAND}</code>
+    </EmptyState>
   );
 }
 
@@ -72,7 +72,7 @@ const APP_COLUMNS: readonly GridColumn<AppRow>[] = [
   {
     heading: 'State',
     place: 'b',
-    cell: ({ severity, state }) => <Mark severity={severity}>{capital(state)}</Mark>,
+    cell: ({ severity, state }) => <StatusLabel severity={severity}>{capitalize(state)}</StatusLabel>,
   },
   { heading: 'Note', isHeadingHidden: true, place: 'e', style: 'flex', cell: (row) => <Note row={row} /> },
   {
@@ -80,7 +80,7 @@ const APP_COLUMNS: readonly GridColumn<AppRow>[] = [
     place: 'c',
     style: 'num',
     label: 'ready',
-    cell: ({ ready, wanted }) => <PartOf part={ready} whole={wanted} />,
+    cell: ({ ready, wanted }) => <CountOfTotal part={ready} whole={wanted} />,
   },
   {
     heading: 'Chart',
@@ -89,7 +89,7 @@ const APP_COLUMNS: readonly GridColumn<AppRow>[] = [
     style: 'bar',
     cell: ({ ready, wanted }) =>
       ready < wanted && (
-        <Band
+        <CapacityBar
           size="thin"
           total={wanted}
           allocated={ready}
@@ -117,16 +117,16 @@ function Note({ row: { failure, note, severity } }: { readonly row: AppRow }) {
   );
 }
 
-function Jobs({ part }: { readonly part: JobsPart | undefined }) {
+function Jobs({ part }: { readonly part: JobsPayload | undefined }) {
   if (part === undefined) return <Loading />;
   const { error, rows, total } = part;
   return (
     <Panel title="Jobs" about={total === 0 ? undefined : `${formatCounted(total, 'job')}, failed ones first`}>
-      <NotAsked error={error} />
+      <ServicesErrorBanner error={error} />
       {rows.length > 0 && <Grid caption="Jobs" columns={JOB_COLUMNS} rows={rows} keyOf={({ key }) => key} />}
       {rows.length === 0 && error === '' && (
         <p className="hint">
-          No jobs yet. Try one: <code className="copy">{FIRST_JOB}</code>
+          No jobs yet. Try one: <code className="copy">{EXAMPLE_JOB_COMMAND}</code>
         </p>
       )}
     </Panel>
@@ -138,7 +138,7 @@ const JOB_COLUMNS: readonly GridColumn<JobRow>[] = [
   {
     heading: 'Last run',
     place: 'b',
-    cell: ({ last, severity }) => last !== null && <Mark severity={severity}>{stateWord(last.state)}</Mark>,
+    cell: ({ last, severity }) => last !== null && <StatusLabel severity={severity}>{formatStateLabel(last.state)}</StatusLabel>,
   },
   { heading: 'Note', isHeadingHidden: true, place: 'e', style: 'flex', cell: ({ last }) => last?.note },
   {
@@ -148,6 +148,6 @@ const JOB_COLUMNS: readonly GridColumn<JobRow>[] = [
     label: 'ago',
     cell: ({ last }) => <Age at={last?.at} />,
   },
-  { heading: 'Next in', place: 'd', style: 'num', label: 'to the next', cell: ({ nextAt }) => <Left at={nextAt} /> },
+  { heading: 'Next in', place: 'd', style: 'num', label: 'to the next', cell: ({ nextAt }) => <TimeRemaining at={nextAt} /> },
   { heading: 'Schedule', place: 'x', style: 'lo', cell: ({ schedule }) => schedule !== '' && <code>{schedule}</code> },
 ];

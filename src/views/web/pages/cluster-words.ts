@@ -3,17 +3,17 @@
  * unknown until they do.
  */
 import { formatCount, formatCounted } from '../../../base/text/format.js';
-import type { ClusterPart, TotalsPart } from '../protocol.js';
+import type { ClusterPayload, TotalsPayload } from '../protocol.js';
 
-type Agents = Pick<TotalsPart, 'agentCount' | 'agents'>;
+type Agents = Pick<TotalsPayload, 'agentCount' | 'agents'>;
 
 /** Returns the number of agents that are currently connected to the leader. */
-export function countAnswering({ agentCount, agents }: Agents): number {
+export function countConnectedAgents({ agentCount, agents }: Agents): number {
   return agentCount - (agents.UNREACHABLE ?? 0) - (agents.DISCONNECTED ?? 0) - (agents.RECOVERED ?? 0);
 }
 
 /** Returns a notice about agents that have not yet re-registered with a new leader, or undefined if there are none. */
-export function whoIsMissing({ agents }: Pick<Agents, 'agents'>): string | undefined {
+export function missingAgentsNotice({ agents }: Pick<Agents, 'agents'>): string | undefined {
   const missing = agents.RECOVERED ?? 0;
   if (missing === 0) return undefined;
   return `${formatCounted(missing, 'agent')} ${missing === 1 ? 'has' : 'have'} not come to the new leader yet. What runs there goes on, and is not listed.`;
@@ -24,23 +24,23 @@ export function whoIsMissing({ agents }: Pick<Agents, 'agents'>): string | undef
  * `isComplete` says whether `problems` already includes those of apps and jobs.
  */
 export function describeCluster(
-  { name, sight }: Pick<ClusterPart, 'name' | 'sight'>,
-  totals: Agents & Pick<TotalsPart, 'tasks'>,
+  { name, sight }: Pick<ClusterPayload, 'name' | 'sight'>,
+  totals: Agents & Pick<TotalsPayload, 'tasks'>,
   problems: number,
   isComplete = true,
 ) {
   const { agentCount, tasks } = totals;
   if (agentCount === 0 && problems === 0) return { title: `${name} has no agents yet` };
-  const answering = countAnswering(totals);
+  const answering = countConnectedAgents(totals);
   const running = tasks.TASK_RUNNING ?? 0;
   const answer =
     answering === agentCount
       ? `${formatCounted(answering, 'agent')} ${answering === 1 ? 'answers' : 'answer'}`
       : `${formatCount(answering)} of ${formatCounted(agentCount, 'agent')} answer`;
   const whose = sight === '' ? '' : ` of ${sight}`;
-  const missing = whoIsMissing(totals);
-  const verdict = isComplete ? `All is well on ${name}` : `Checking ${name}`;
-  const calm = missing === undefined ? verdict : `${name} has a new leader`;
+  const missing = missingAgentsNotice(totals);
+  const status = isComplete ? `All is well on ${name}` : `Checking ${name}`;
+  const calm = missing === undefined ? status : `${name} has a new leader`;
   return {
     title: problems === 0 ? calm : `${formatCounted(problems, 'problem')} on ${name}`,
     lead: [`${answer}, ${formatCounted(running, 'task')}${whose} ${running === 1 ? 'runs' : 'run'}.`, missing ?? []]

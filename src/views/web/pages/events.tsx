@@ -2,20 +2,20 @@
 import './events.css';
 import { useEffect, useRef, useState } from 'react';
 import { formatCount, formatCounted } from '../../../base/text/format.js';
-import { Age, Clock } from '../live/age.js';
-import { usePart } from '../live/hooks.js';
+import { Age, TimeOfDay } from '../live/age.js';
+import { useSubscription } from '../live/hooks.js';
 import { CopyButton } from '../parts/copy.js';
-import { Find } from '../parts/find.js';
-import { OneOf } from '../parts/one-of.js';
-import { Loading, Say } from '../parts/say.js';
-import { capital, Glyph } from '../parts/state.js';
-import { ThingLink } from '../parts/thing-link.js';
-import type { EventRow, EventsPart, Severity, TableName } from '../protocol.js';
+import { SearchInput } from '../parts/find.js';
+import { SegmentedControl } from '../parts/one-of.js';
+import { Loading, EmptyState } from '../parts/say.js';
+import { capitalize, Glyph } from '../parts/state.js';
+import { EntityLink } from '../parts/thing-link.js';
+import type { EventRow, EventsPayload, Severity, TableName } from '../protocol.js';
 import { Page } from '../shell/page.js';
-import { useQuery } from '../shell/router.js';
+import { useQueryParam } from '../shell/router.js';
 import type { GridColumn } from '../table/columns.js';
 import { Grid } from '../table/grid.js';
-import { useHold } from '../table/use-hold.js';
+import { useShouldFreezeRows } from '../table/use-hold.js';
 
 const STEP = 100;
 const PROBLEMS: readonly Severity[] = ['bad', 'unknown', 'waiting'];
@@ -32,7 +32,7 @@ const COLUMNS: readonly GridColumn<EventRow>[] = [
   {
     heading: 'Time',
     place: 'b',
-    cell: ({ time }) => <Clock at={time} />,
+    cell: ({ time }) => <TimeOfDay at={time} />,
   },
   { heading: 'What', place: 'a', style: 'what name', cell: (event) => <EventText event={event} /> },
 ];
@@ -45,9 +45,9 @@ function EventText({ event: { kind, key, severity, text } }: { readonly event: E
       {table === undefined ? (
         <span>{text}</span>
       ) : (
-        <ThingLink table={table} id={key} className={severity}>
+        <EntityLink table={table} id={key} className={severity}>
           {text}
-        </ThingLink>
+        </EntityLink>
       )}
     </>
   );
@@ -56,13 +56,13 @@ function EventText({ event: { kind, key, severity, text } }: { readonly event: E
 export default function Events() {
   const table = useRef<HTMLTableElement>(null);
   const [isOnlyProblems, setOnlyProblems] = useFlag('problems');
-  const [kind, setKind] = useQuery('kind');
-  const [text, setText] = useQuery('text');
+  const [kind, setKind] = useQueryParam('kind');
+  const [text, setText] = useQueryParam('text');
   const [count, setCount] = useState(STEP);
-  const isPointed = useHold(table);
+  const isPointed = useShouldFreezeRows(table);
   const isScrolled = useIsScrolled();
   const [isStopped, setStopped] = useState(false);
-  const part = usePart({
+  const part = useSubscription({
     part: 'events',
     count,
     kinds: KINDS.filter((each) => kind === '' || each === kind),
@@ -70,7 +70,7 @@ export default function Events() {
     text: text === '' ? undefined : text,
     hold: isPointed || isScrolled || isStopped,
   });
-  const problems = usePart({ part: 'events', count: 1, severities: PROBLEMS });
+  const problems = useSubscription({ part: 'events', count: 1, severities: PROBLEMS });
   if (part === undefined) return <Loading lines={12} />;
   return (
     <Page
@@ -95,10 +95,10 @@ export default function Events() {
             Problems
           </button>
         </span>
-        <OneOf label="About" names={KINDS} chosen={kind} onChoose={(each) => setKind(each === kind ? '' : each)}>
-          {(each) => `${capital(each)}s`}
-        </OneOf>
-        <Find aria-label="Find in events" placeholder="Find: a task, a host, a cause" value={text} onFind={setText} />
+        <SegmentedControl label="About" names={KINDS} chosen={kind} onChoose={(each) => setKind(each === kind ? '' : each)}>
+          {(each) => `${capitalize(each)}s`}
+        </SegmentedControl>
+        <SearchInput aria-label="Find in events" placeholder="Find: a task, a host, a cause" value={text} onFind={setText} />
         <Held part={part} onShow={() => setStopped(false)} />
       </div>
       {part.rows.length === 0 ? <NoEvents isFiltered={isOnlyProblems || kind !== '' || text !== ''} /> : null}
@@ -122,7 +122,7 @@ export default function Events() {
 }
 
 /** Builds the page heading from all problem events, regardless of the page's filters. */
-function headOf(problems: EventsPart | undefined) {
+function headOf(problems: EventsPayload | undefined) {
   const newest = problems?.rows[0];
   if (problems === undefined || newest === undefined) return { title: 'Nothing bad happened lately' };
   return {
@@ -144,7 +144,7 @@ function jsonLines(events: readonly EventRow[]): string {
     .join('\n');
 }
 
-function Held({ part: { held }, onShow }: { readonly part: EventsPart; readonly onShow: () => void }) {
+function Held({ part: { held }, onShow }: { readonly part: EventsPayload; readonly onShow: () => void }) {
   if (held === 0) return null;
   const show = () => {
     onShow();
@@ -158,12 +158,12 @@ function Held({ part: { held }, onShow }: { readonly part: EventsPart; readonly 
 }
 
 function NoEvents({ isFiltered }: { readonly isFiltered: boolean }) {
-  if (isFiltered) return <Say title="No event fits">Of the last {formatCount(1000)} events, none does.</Say>;
-  return <Say title="Nothing has happened yet">Events are shown from the moment on at which somebody looks.</Say>;
+  if (isFiltered) return <EmptyState title="No event fits">Of the last {formatCount(1000)} events, none does.</EmptyState>;
+  return <EmptyState title="Nothing has happened yet">Events are shown from the moment on at which somebody looks.</EmptyState>;
 }
 
 function useFlag(name: string): readonly [boolean, (value: boolean) => void] {
-  const [value, setValue] = useQuery(name);
+  const [value, setValue] = useQueryParam(name);
   return [value !== '', (next) => setValue(next ? 'yes' : '')];
 }
 
@@ -171,9 +171,9 @@ function useFlag(name: string): readonly [boolean, (value: boolean) => void] {
 function useIsScrolled(): boolean {
   const [isScrolled, setScrolled] = useState(false);
   useEffect(() => {
-    const look = () => setScrolled(scrollY > 200);
-    addEventListener('scroll', look, { passive: true });
-    return () => removeEventListener('scroll', look);
+    const onScroll = () => setScrolled(scrollY > 200);
+    addEventListener('scroll', onScroll, { passive: true });
+    return () => removeEventListener('scroll', onScroll);
   }, []);
   return isScrolled;
 }

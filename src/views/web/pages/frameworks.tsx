@@ -1,28 +1,28 @@
 /** Framework list page, problems first, with task counts, dominant shares and outstanding offers. */
 import { formatCount, formatCounted } from '../../../base/text/format.js';
-import { Left } from '../live/age.js';
-import { usePart } from '../live/hooks.js';
-import { Band } from '../parts/band.js';
-import { Say } from '../parts/say.js';
-import { ThingLink } from '../parts/thing-link.js';
-import type { TablePart, TableRow, TotalsPart } from '../protocol.js';
+import { TimeRemaining } from '../live/age.js';
+import { useSubscription } from '../live/hooks.js';
+import { CapacityBar } from '../parts/band.js';
+import { EmptyState } from '../parts/say.js';
+import { EntityLink } from '../parts/thing-link.js';
+import type { TablePayload, TableRow, TotalsPayload } from '../protocol.js';
 import { Page } from '../shell/page.js';
-import { useQuery } from '../shell/router.js';
+import { useQueryParam } from '../shell/router.js';
 import { fieldColumn, type LiveColumn } from '../table/columns.js';
-import { type Choice, FilterBar } from '../table/filter-bar.js';
-import { inTable } from '../table/foreign-text.js';
-import { LiveTable, ShownCount, useTable } from '../table/live-table.js';
-import { NothingFits } from '../table/nothing-fits.js';
+import { type FilterPreset, FilterBar } from '../table/filter-bar.js';
+import { sanitizeTableText } from '../table/foreign-text.js';
+import { LiveTable, RowCount, useTable } from '../table/live-table.js';
+import { NoFilterMatches } from '../table/nothing-fits.js';
 import { STATE_COLUMN } from '../table/thing-columns.js';
-import { frameworkName, standingOf } from './framework/standing.js';
+import { frameworkName, frameworkStatusPhrase } from './framework/standing.js';
 
 const COLUMNS: readonly LiveColumn[] = [
   fieldColumn('name', 'Framework', 'a', {
     style: 'name',
     cell: (row) => (
-      <ThingLink table="frameworks" id={row.key}>
-        {inTable(frameworkName(row))}
-      </ThingLink>
+      <EntityLink table="frameworks" id={row.key}>
+        {sanitizeTableText(frameworkName(row))}
+      </EntityLink>
     ),
   }),
   STATE_COLUMN,
@@ -37,7 +37,7 @@ const COLUMNS: readonly LiveColumn[] = [
     place: 'x',
     style: 'bar',
     cell: (row) => (
-      <Band size="thin" total={1} allocated={Number(row.facts.dominant_share)} label={`${row.cells.share}`} />
+      <CapacityBar size="thin" total={1} allocated={Number(row.facts.dominant_share)} label={`${row.cells.share}`} />
     ),
   },
   fieldColumn('offers', 'Offers held', 'x', { style: 'num' }),
@@ -45,7 +45,7 @@ const COLUMNS: readonly LiveColumn[] = [
   fieldColumn('declined', 'Declined', 'x', { style: 'num lo' }),
   fieldColumn('failover', 'Kept for', 'x', { style: 'num lo' }),
 ];
-const FACTS = ['dominant_share', 'name', 'suppressed_roles', 'failover_deadline', 'back_pressured'];
+const JSON_FIELDS = ['dominant_share', 'name', 'suppressed_roles', 'failover_deadline', 'back_pressured'];
 
 /** Explains how a framework's state affects its tasks and offers. */
 function noteOf({ cells, facts, severity }: TableRow) {
@@ -53,7 +53,7 @@ function noteOf({ cells, facts, severity }: TableRow) {
   if (facts.failover_deadline !== null && typeof cells.failover === 'number')
     return (
       <>
-        its tasks are killed if it is not back in <Left at={cells.failover} />
+        its tasks are killed if it is not back in <TimeRemaining at={cells.failover} />
       </>
     );
   if (facts.back_pressured === true) return 'reads its events too slowly to get offers';
@@ -62,8 +62,8 @@ function noteOf({ cells, facts, severity }: TableRow) {
 }
 
 export default function Frameworks() {
-  const totals = usePart({ part: 'totals' });
-  const troubled = usePart({
+  const totals = useSubscription({ part: 'totals' });
+  const withProblems = useSubscription({
     part: 'table',
     table: 'frameworks',
     filter: 'severity!=normal',
@@ -72,18 +72,18 @@ export default function Frameworks() {
     columns: ['state'],
     facts: ['name'],
   });
-  const [filter, setFilter] = useQuery('filter');
-  const view = useTable({ table: 'frameworks', columns: COLUMNS, facts: FACTS, filter });
+  const [filter, setFilter] = useQueryParam('filter');
+  const view = useTable({ table: 'frameworks', columns: COLUMNS, facts: JSON_FIELDS, filter });
   return (
-    <Page {...headOf(totals, troubled)} command="mesoctl framework list">
+    <Page {...headOf(totals, withProblems)} command="mesoctl framework list">
       <FilterBar
         table="frameworks"
         filter={filter}
         error={view.part?.filterError ?? ''}
-        choices={choicesOf(view.part?.total, troubled?.size ?? 0)}
+        choices={choicesOf(view.part?.total, withProblems?.size ?? 0)}
         onChange={setFilter}
       >
-        <ShownCount view={view} noun="frameworks" />
+        <RowCount view={view} noun="frameworks" />
       </FilterBar>
       <LiveTable
         view={view}
@@ -92,7 +92,7 @@ export default function Frameworks() {
           filter === '' ? (
             <NoFrameworks />
           ) : (
-            <NothingFits noun="framework" filter={filter} onClear={() => setFilter('')} />
+            <NoFilterMatches noun="framework" filter={filter} onClear={() => setFilter('')} />
           )
         }
       />
@@ -100,32 +100,32 @@ export default function Frameworks() {
   );
 }
 
-function choicesOf(total: number | undefined, troubled: number): readonly Choice[] {
+function choicesOf(total: number | undefined, withProblems: number): readonly FilterPreset[] {
   return [
     { name: 'All', count: total, filter: '' },
-    ...(troubled === 0
+    ...(withProblems === 0
       ? []
-      : [{ name: 'Problems', severity: 'bad', count: troubled, filter: 'severity!=normal' } as const]),
+      : [{ name: 'Problems', severity: 'bad', count: withProblems, filter: 'severity!=normal' } as const]),
     { name: 'Hold offers', filter: 'offers>0' },
   ];
 }
 
-function headOf(totals: TotalsPart | undefined, troubled: TablePart | undefined) {
-  if (totals === undefined || troubled === undefined) return { title: 'Frameworks' };
+function headOf(totals: TotalsPayload | undefined, withProblems: TablePayload | undefined) {
+  if (totals === undefined || withProblems === undefined) return { title: 'Frameworks' };
   const { frameworkCount } = totals;
   const all = `${formatCounted(frameworkCount, 'framework')} ${frameworkCount === 1 ? 'is' : 'are'}`;
-  const [first] = troubled.rows;
+  const [first] = withProblems.rows;
   if (first === undefined) return { title: frameworkCount === 0 ? 'No frameworks' : `${all} connected` };
   const lead = `${all} registered.`;
-  if (troubled.size === 1) return { title: `${inTable(frameworkName(first))} ${standingOf(first)}`, lead };
-  return { title: `${formatCount(troubled.size)} frameworks have problems`, lead };
+  if (withProblems.size === 1) return { title: `${sanitizeTableText(frameworkName(first))} ${frameworkStatusPhrase(first)}`, lead };
+  return { title: `${formatCount(withProblems.size)} frameworks have problems`, lead };
 }
 
 function NoFrameworks() {
   return (
-    <Say title="No frameworks are registered">
+    <EmptyState title="No frameworks are registered">
       They are what starts tasks. The smallest is one command:{' '}
       <code className="copy">mesoctl task launch -- sleep 60</code>
-    </Say>
+    </EmptyState>
   );
 }

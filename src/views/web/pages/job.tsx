@@ -1,36 +1,36 @@
 /** Job detail page: runs with log links, the next scheduled time, and actions. */
 import { formatSpan } from '../../../base/text/format.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
-import { titleOfJob, whenAskedText } from '../../facts/app-words.js';
+import { titleOfJob, onDemandJobText } from '../../facts/app-words.js';
 import type { JobRow, RunRow } from '../../facts/service-rows.js';
-import type { JobPart } from '../apps-protocol.js';
-import { Age, Left } from '../live/age.js';
-import { usePart } from '../live/hooks.js';
-import { Facts, Panel } from '../parts/panel.js';
-import { Say } from '../parts/say.js';
-import { Mark, stateWord } from '../parts/state.js';
-import { ThingLink } from '../parts/thing-link.js';
+import type { JobPayload } from '../apps-protocol.js';
+import { Age, TimeRemaining } from '../live/age.js';
+import { useSubscription } from '../live/hooks.js';
+import { PropertyList, Panel } from '../parts/panel.js';
+import { EmptyState } from '../parts/say.js';
+import { StatusLabel, formatStateLabel } from '../parts/state.js';
+import { EntityLink } from '../parts/thing-link.js';
 import type { PageProps } from '../routes.js';
 import { Page } from '../shell/page.js';
 import { Link } from '../shell/router.js';
 import type { GridColumn } from '../table/columns.js';
 import { Grid } from '../table/grid.js';
-import { TaskDoors } from './apps/app-links.js';
+import { TaskLogAndShellLinks } from './apps/app-links.js';
 import { JobActions, RunAction } from './apps/job-actions.js';
-import { NoServices, NotAsked } from './apps/no-services.js';
+import { NoServices, ServicesErrorBanner } from './apps/no-services.js';
 
 export default function Job({ params: { job: id = '' } }: PageProps) {
-  const part = usePart({ part: 'job', job: id });
-  const cluster = usePart({ part: 'cluster' });
+  const part = useSubscription({ part: 'job', job: id });
+  const cluster = useSubscription({ part: 'cluster' });
   const command = shellCommand(['mesoctl', 'job', 'show', id]);
   if (part?.row == null) {
     if (part === undefined || part.services === 'none' || part.error !== '')
       return <NoServices part={part} title={id} command={command} />;
     return (
       <Page title="There is no such job" command="mesoctl job list" crumbs={<Link to="/apps">Apps and jobs</Link>}>
-        <Say title="No job has this name">
+        <EmptyState title="No job has this name">
           Nobody has <code>{id}</code>, or you may not see it.
-        </Say>
+        </EmptyState>
       </Page>
     );
   }
@@ -38,7 +38,7 @@ export default function Job({ params: { job: id = '' } }: PageProps) {
 }
 
 interface KnownJobProps {
-  readonly part: JobPart;
+  readonly part: JobPayload;
   readonly row: JobRow;
   readonly cluster: string;
   readonly command: string;
@@ -53,10 +53,10 @@ function KnownJob({ part, row, cluster, command }: KnownJobProps) {
       severity={severity}
       lead={
         nextAt === null ? (
-          whenAskedText(row)
+          onDemandJobText(row)
         ) : (
           <>
-            It runs again in <Left at={nextAt} />.
+            It runs again in <TimeRemaining at={nextAt} />.
           </>
         )
       }
@@ -64,7 +64,7 @@ function KnownJob({ part, row, cluster, command }: KnownJobProps) {
       command={command}
       actions={<JobActions row={row} cluster={cluster} />}
     >
-      <NotAsked error={error} />
+      <ServicesErrorBanner error={error} />
       <div className="cols">
         <div className="w8">
           <Panel title="Runs">
@@ -75,15 +75,15 @@ function KnownJob({ part, row, cluster, command }: KnownJobProps) {
           </Panel>
         </div>
         <Panel title="Facts" wide={4}>
-          <Facts
+          <PropertyList
             facts={[
               ['Runs', program !== '' && <code>{program}</code>],
               ['Schedule', schedule !== '' && <code>{schedule}</code>],
               [
                 'Role',
-                <ThingLink key="role" table="roles" id={role}>
+                <EntityLink key="role" table="roles" id={role}>
                   {role}
-                </ThingLink>,
+                </EntityLink>,
               ],
             ]}
           />
@@ -105,7 +105,7 @@ const columnsOf = (id: string, cluster: string): readonly GridColumn<RunRow>[] =
       </>
     ),
   },
-  { heading: 'State', place: 'b', cell: ({ severity, state }) => <Mark severity={severity}>{stateWord(state)}</Mark> },
+  { heading: 'State', place: 'b', cell: ({ severity, state }) => <StatusLabel severity={severity}>{formatStateLabel(state)}</StatusLabel> },
   { heading: 'Note', isHeadingHidden: true, place: 'e', style: 'flex', cell: ({ note }) => note },
   {
     heading: 'Took',
@@ -120,7 +120,7 @@ const columnsOf = (id: string, cluster: string): readonly GridColumn<RunRow>[] =
     place: 'c',
     cell: (run) => (
       <>
-        <TaskDoors task={run.task} isLive={LIVE.includes(run.state)} />{' '}
+        <TaskLogAndShellLinks task={run.task} isLive={LIVE.includes(run.state)} />{' '}
         <RunAction id={id} run={run} cluster={cluster} />
       </>
     ),

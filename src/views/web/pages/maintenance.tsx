@@ -1,24 +1,24 @@
 /** Maintenance page: scheduled windows, tasks remaining on their machines, and other agents that accept no tasks. */
-import { useTicking } from '../live/age.js';
-import { masterNow, usePart } from '../live/hooks.js';
+import { useTickingText } from '../live/age.js';
+import { masterNow, useSubscription } from '../live/hooks.js';
 import { Panel } from '../parts/panel.js';
-import { Loading, Say } from '../parts/say.js';
+import { Loading, EmptyState } from '../parts/say.js';
 import { Page } from '../shell/page.js';
 import { fieldColumn } from '../table/columns.js';
 import { Grid } from '../table/grid.js';
 import { AGENT_COLUMN, STATE_COLUMN } from '../table/thing-columns.js';
-import { Calendar } from './maintenance/calendar.js';
-import { PlanWindow } from './maintenance/plan-window.js';
-import { WindowPanel } from './maintenance/window-panel.js';
-import { headline } from './maintenance/words.js';
+import { MaintenanceCalendar } from './maintenance/calendar.js';
+import { ScheduleMaintenanceButton } from './maintenance/plan-window.js';
+import { MaintenanceWindowPanel } from './maintenance/window-panel.js';
+import { maintenanceHeadline } from './maintenance/words.js';
 
-const MOST_PANELS = 20;
+const MAX_PANELS = 20;
 
 export default function Maintenance() {
-  const part = usePart({ part: 'maintenance' });
-  const cluster = usePart({ part: 'cluster' })?.name || 'this cluster';
+  const part = useSubscription({ part: 'maintenance' });
+  const cluster = useSubscription({ part: 'cluster' })?.name || 'this cluster';
   const windows = part?.rows ?? [];
-  const title = useTicking(() => headline(windows, masterNow()));
+  const title = useTickingText(() => maintenanceHeadline(windows, masterNow()));
   if (part === undefined) return <Loading lines={12} />;
   return (
     <Page
@@ -29,22 +29,22 @@ export default function Maintenance() {
           : 'Frameworks are asked to leave. Nothing is killed before somebody takes the machines down.'
       }
       command="mesoctl maintenance show"
-      actions={<PlanWindow cluster={cluster} />}
+      actions={<ScheduleMaintenanceButton cluster={cluster} />}
     >
       {part.error !== '' && (
-        <Say title="The schedule is not known" severity="unknown">
+        <EmptyState title="The schedule is not known" severity="unknown">
           {part.error}
-        </Say>
+        </EmptyState>
       )}
       {part.error === '' && windows.length === 0 && (
-        <Say title="Every machine is in service">
+        <EmptyState title="Every machine is in service">
           Plan a window before you work on one, so that its tasks can move:{' '}
           <code className="copy">mesoctl maintenance schedule AGENT --start "in 2h" --duration 1h</code>
-        </Say>
+        </EmptyState>
       )}
-      {windows.length > 0 && <Calendar windows={windows} />}
-      {windows.slice(0, MOST_PANELS).map((window) => (
-        <WindowPanel key={window.key} window={window} cluster={cluster} />
+      {windows.length > 0 && <MaintenanceCalendar windows={windows} />}
+      {windows.slice(0, MAX_PANELS).map((window) => (
+        <MaintenanceWindowPanel key={window.key} window={window} cluster={cluster} />
       ))}
       <OutOfService />
     </Page>
@@ -60,7 +60,7 @@ const COLUMNS = [
 
 /** Lists agents that are draining, drained, deactivated or full, which the maintenance schedule does not show. */
 function OutOfService() {
-  const part = usePart({
+  const part = useSubscription({
     part: 'table',
     table: 'agents',
     from: 0,

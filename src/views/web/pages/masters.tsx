@@ -1,23 +1,23 @@
 /** Masters page: the leader, each follower's replication lag, failure tolerance, and membership actions. */
 import { formatCount, formatTime } from '../../../base/text/format.js';
-import { Age, Clock } from '../live/age.js';
-import { usePart } from '../live/hooks.js';
+import { Age, TimeOfDay } from '../live/age.js';
+import { useSubscription } from '../live/hooks.js';
 import { DaemonLog } from '../parts/daemon-log.js';
-import { Facts, Panel } from '../parts/panel.js';
-import { Loading, Say } from '../parts/say.js';
-import { capital, Mark } from '../parts/state.js';
+import { PropertyList, Panel } from '../parts/panel.js';
+import { Loading, EmptyState } from '../parts/say.js';
+import { capitalize, StatusLabel } from '../parts/state.js';
 import { Tabs } from '../parts/tabs.js';
-import type { ClusterPart, MasterRow, MastersPart } from '../protocol.js';
+import type { ClusterPayload, MasterRow, MastersPayload } from '../protocol.js';
 import { Page } from '../shell/page.js';
 import type { GridColumn } from '../table/columns.js';
 import { Grid } from '../table/grid.js';
 import { AddMaster, MemberActions } from './masters/member-actions.js';
 
-const MOST_LEADERS = 20;
+const MAX_LEADER_EVENTS = 20;
 
 export default function Masters() {
-  const part = usePart({ part: 'masters' });
-  const cluster = usePart({ part: 'cluster' });
+  const part = useSubscription({ part: 'masters' });
+  const cluster = useSubscription({ part: 'cluster' });
   if (part === undefined) return <Loading lines={8} />;
   const { error, rows, byLeader } = part;
   const name = cluster?.name || 'this cluster';
@@ -29,9 +29,9 @@ export default function Masters() {
       actions={byLeader && <AddMaster cluster={name} contact={contact} />}
     >
       {error !== '' && (
-        <Say title="The masters could not be asked" severity="unknown">
+        <EmptyState title="The masters could not be asked" severity="unknown">
           {error}
-        </Say>
+        </EmptyState>
       )}
       {rows.length > 0 && (
         <Panel title="Members">
@@ -42,35 +42,35 @@ export default function Masters() {
         <div className="w7">
           <Tabs tabs={{ Leaders: () => <Leaders cluster={cluster} />, Log: () => <DaemonLog /> }} />
         </div>
-        {cluster !== undefined && <ClusterFacts cluster={cluster} part={part} />}
+        {cluster !== undefined && <ClusterProperties cluster={cluster} part={part} />}
       </div>
     </Page>
   );
 }
 
-function headOf({ error, rows, byLeader, tolerance }: MastersPart) {
+function headOf({ error, rows, byLeader, tolerance }: MastersPayload) {
   if (error !== '' || rows.length === 0) return { title: 'Masters' };
   const leader = rows.find(({ isLeader }) => isLeader)?.name;
   const lead = `${tolerance}.${byLeader ? '' : ' How far the others are, only a leader knows.'}`;
   if (leader === undefined) return { title: 'Nobody leads now', severity: 'bad' as const, lead };
-  const away = rows.filter(({ severity }) => severity === 'bad').map(({ name }) => name);
-  if (away.length > 0) {
-    const title = `${away.join(' and ')} ${away.length === 1 ? 'does' : 'do'} not answer, ${leader} leads`;
+  const unreachable = rows.filter(({ severity }) => severity === 'bad').map(({ name }) => name);
+  if (unreachable.length > 0) {
+    const title = `${unreachable.join(' and ')} ${unreachable.length === 1 ? 'does' : 'do'} not answer, ${leader} leads`;
     return { title, severity: 'bad' as const, lead };
   }
   if (rows.length === 1) return { title: `${leader} leads alone`, lead };
   return { title: `All ${rows.length} masters are there, ${leader} leads`, lead };
 }
 
-function columnsFor({ rows }: MastersPart, cluster: string): readonly GridColumn<MasterRow>[] {
+function columnsFor({ rows }: MastersPayload, cluster: string): readonly GridColumn<MasterRow>[] {
   return [
     { heading: 'Master', place: 'a', style: 'name', cell: ({ name }) => <strong>{name}</strong> },
     {
       heading: 'Part',
       place: 'b',
-      cell: ({ isLeader, role }) => (isLeader ? <strong>Leader</strong> : capital(role)),
+      cell: ({ isLeader, role }) => (isLeader ? <strong>Leader</strong> : capitalize(role)),
     },
-    { heading: 'State', place: 'c', cell: ({ severity, state }) => <Mark severity={severity}>{state}</Mark> },
+    { heading: 'State', place: 'c', cell: ({ severity, state }) => <StatusLabel severity={severity}>{state}</StatusLabel> },
     {
       heading: 'Last entry',
       place: 'x',
@@ -95,8 +95,8 @@ function columnsFor({ rows }: MastersPart, cluster: string): readonly GridColumn
 }
 
 /** Lists the leader changes that the master serving this page has observed. */
-function Leaders({ cluster }: { readonly cluster: ClusterPart | undefined }) {
-  const part = usePart({ part: 'events', kinds: ['master'], count: MOST_LEADERS });
+function Leaders({ cluster }: { readonly cluster: ClusterPayload | undefined }) {
+  const part = useSubscription({ part: 'events', kinds: ['master'], count: MAX_LEADER_EVENTS });
   if (cluster === undefined || part === undefined) return <Loading />;
   const { electedAt, leader, term } = cluster;
   const changes = part.rows.filter(({ time }) => electedAt === null || time < electedAt);
@@ -104,14 +104,14 @@ function Leaders({ cluster }: { readonly cluster: ClusterPart | undefined }) {
     <>
       <ol className="history">
         <li>
-          <Clock at={electedAt} />
+          <TimeOfDay at={electedAt} />
           <span>
             {leader} leads since then, term {formatCount(term)}
           </span>
         </li>
         {changes.map(({ sequence, text, time }) => (
           <li key={sequence}>
-            <Clock at={time} />
+            <TimeOfDay at={time} />
             <span>{text}</span>
           </li>
         ))}
@@ -121,16 +121,16 @@ function Leaders({ cluster }: { readonly cluster: ClusterPart | undefined }) {
   );
 }
 
-interface ClusterFactsProps {
-  readonly cluster: ClusterPart;
-  readonly part: MastersPart;
+interface ClusterPropertiesProps {
+  readonly cluster: ClusterPayload;
+  readonly part: MastersPayload;
 }
 
-function ClusterFacts({ cluster, part: { byLeader, snapshotAt, term } }: ClusterFactsProps) {
+function ClusterProperties({ cluster, part: { byLeader, snapshotAt, term } }: ClusterPropertiesProps) {
   const { name, id, leader, servedBy, version, startedAt, electedAt } = cluster;
   return (
     <Panel title="Cluster" wide={5}>
-      <Facts
+      <PropertyList
         facts={[
           ['Name', name],
           ['Id', <code key="id">{id}</code>],

@@ -1,41 +1,41 @@
 /** Page of outstanding offers: their frameworks, agents, ages and time until expiry. */
 import { formatAgeOf, formatCount, formatCounted } from '../../../base/text/format.js';
-import { amountsInWords } from '../../facts/amounts.js';
-import { useTicking } from '../live/age.js';
-import { masterNow, usePart } from '../live/hooks.js';
-import { Band } from '../parts/band.js';
-import { secondsOf } from '../parts/fact-time.js';
+import { formatAmountList } from '../../facts/amounts.js';
+import { useTickingText } from '../live/age.js';
+import { masterNow, useSubscription } from '../live/hooks.js';
+import { CapacityBar } from '../parts/band.js';
+import { parseUnixSeconds } from '../parts/fact-time.js';
 import { Panel } from '../parts/panel.js';
-import { Say } from '../parts/say.js';
-import { Mark } from '../parts/state.js';
-import { ThingLink } from '../parts/thing-link.js';
-import type { Amounts, TableRow, TotalsPart } from '../protocol.js';
+import { EmptyState } from '../parts/say.js';
+import { StatusLabel } from '../parts/state.js';
+import { EntityLink } from '../parts/thing-link.js';
+import type { Amounts, TableRow, TotalsPayload } from '../protocol.js';
 import { Page } from '../shell/page.js';
-import { useQuery } from '../shell/router.js';
-import { cellText, fieldColumn, type GridColumn, type LiveColumn, leftText } from '../table/columns.js';
+import { useQueryParam } from '../shell/router.js';
+import { cellText, fieldColumn, type GridColumn, type LiveColumn, timeRemainingCell } from '../table/columns.js';
 import { FilterBar } from '../table/filter-bar.js';
 import { Grid } from '../table/grid.js';
-import { LiveTable, ShownCount, useTable } from '../table/live-table.js';
-import { NothingFits } from '../table/nothing-fits.js';
+import { LiveTable, RowCount, useTable } from '../table/live-table.js';
+import { NoFilterMatches } from '../table/nothing-fits.js';
 
-const MOST_HOLDERS = 8;
+const MAX_FRAMEWORKS = 8;
 
 const COLUMNS: readonly LiveColumn[] = [
   fieldColumn('offer', 'Offer', 'a', { cell: (row) => <span className="id">{cellText(row, 'offer')}</span> }),
   fieldColumn('framework', 'Held by', 'c', {
     style: 'name',
     cell: (row) => (
-      <ThingLink table="frameworks" id={String(row.facts.framework_id)}>
+      <EntityLink table="frameworks" id={String(row.facts.framework_id)}>
         {cellText(row, 'framework')}
-      </ThingLink>
+      </EntityLink>
     ),
   }),
   fieldColumn('agent', 'Agent', 'd', {
     style: 'name',
     cell: (row) => (
-      <ThingLink table="agents" id={String(row.facts.agent_id)}>
+      <EntityLink table="agents" id={String(row.facts.agent_id)}>
         {cellText(row, 'agent')}
-      </ThingLink>
+      </EntityLink>
     ),
   }),
   fieldColumn('cpu', 'CPU', 'x', { style: 'num' }),
@@ -47,29 +47,29 @@ const COLUMNS: readonly LiveColumn[] = [
     // Use only bold text here, because the table above already flags the framework.
     cell: (row) => (row.severity === 'normal' ? cellText(row, 'age') : <strong>{cellText(row, 'age')}</strong>),
   }),
-  { heading: 'Of its time', place: 'e', style: 'bar', cell: (row) => <TimeBand row={row} /> },
-  fieldColumn('timeout', 'Taken back in', 'x', { style: 'num', cell: (row) => leftText(row, 'timeout') }),
+  { heading: 'Of its time', place: 'e', style: 'bar', cell: (row) => <TimeoutBar row={row} /> },
+  fieldColumn('timeout', 'Taken back in', 'x', { style: 'num', cell: (row) => timeRemainingCell(row, 'timeout') }),
 ];
-const FACTS = ['framework_id', 'agent_id', 'made_at', 'expires_at'];
+const JSON_FIELDS = ['framework_id', 'agent_id', 'made_at', 'expires_at'];
 
 /** Progress bar for the elapsed fraction of an offer's timeout. */
-function TimeBand({ row }: { readonly row: TableRow }) {
+function TimeoutBar({ row }: { readonly row: TableRow }) {
   const { made_at, expires_at } = row.facts as Readonly<Record<'made_at' | 'expires_at', string | null>>;
-  const madeAt = secondsOf(made_at) ?? 0;
-  const expiresAt = secondsOf(expires_at);
-  const held = Number(useTicking(() => String(Math.round(masterNow() - madeAt))));
+  const madeAt = parseUnixSeconds(made_at) ?? 0;
+  const expiresAt = parseUnixSeconds(expires_at);
+  const held = Number(useTickingText(() => String(Math.round(masterNow() - madeAt))));
   if (expiresAt === undefined) return null;
   const total = Math.round(expiresAt - madeAt);
-  return <Band size="thin" total={total} allocated={held} label={`${held} of ${total} s`} />;
+  return <CapacityBar size="thin" total={total} allocated={held} label={`${held} of ${total} s`} />;
 }
 
 export default function Offers() {
-  const totals = usePart({ part: 'totals' });
-  const [filter, setFilter] = useQuery('filter');
-  const view = useTable({ table: 'offers', columns: COLUMNS, facts: FACTS, filter });
+  const totals = useSubscription({ part: 'totals' });
+  const [filter, setFilter] = useQueryParam('filter');
+  const view = useTable({ table: 'offers', columns: COLUMNS, facts: JSON_FIELDS, filter });
   return (
     <Page {...useHead(totals)} command="mesoctl offer list">
-      {totals !== undefined && totals.offerCount > 0 && <Holders offered={totals.offered} />}
+      {totals !== undefined && totals.offerCount > 0 && <OffersByFramework offered={totals.offered} />}
       <FilterBar
         table="offers"
         filter={filter}
@@ -80,44 +80,44 @@ export default function Offers() {
         ]}
         onChange={setFilter}
       >
-        <ShownCount view={view} noun="offers" />
+        <RowCount view={view} noun="offers" />
       </FilterBar>
       <LiveTable
         view={view}
         caption="Offers"
         empty={
-          filter === '' ? <NoOffers /> : <NothingFits noun="offer" filter={filter} onClear={() => setFilter('')} />
+          filter === '' ? <NoOffers /> : <NoFilterMatches noun="offer" filter={filter} onClear={() => setFilter('')} />
         }
       />
     </Page>
   );
 }
 
-function useHead(totals: TotalsPart | undefined) {
+function useHead(totals: TotalsPayload | undefined) {
   const oldest = totals?.oldestOffer ?? null;
-  const age = useTicking(() => (oldest === null ? '' : formatAgeOf(oldest.madeAt, masterNow())));
+  const age = useTickingText(() => (oldest === null ? '' : formatAgeOf(oldest.madeAt, masterNow())));
   if (totals === undefined) return { title: 'Offers' };
   if (oldest === null) return { title: 'No offers are held' };
   const { offerCount, offered } = totals;
   const are = offerCount === 1 ? 'is' : 'are';
   return {
     title: `${formatCounted(offerCount, 'offer')} ${are} held, the oldest by ${oldest.frameworkName} for ${age}`,
-    lead: `On offer: ${amountsInWords(offered)}. Nobody else can have it until it is answered or taken back.`,
+    lead: `On offer: ${formatAmountList(offered)}. Nobody else can have it until it is answered or taken back.`,
   };
 }
 
-function Holders({ offered }: { readonly offered: Amounts }) {
-  const part = usePart({
+function OffersByFramework({ offered }: { readonly offered: Amounts }) {
+  const part = useSubscription({
     part: 'table',
     table: 'frameworks',
     from: 0,
-    count: MOST_HOLDERS,
+    count: MAX_FRAMEWORKS,
     filter: 'offers>0',
     order: { column: 'offers', descending: true },
     columns: ['name', 'offers', 'oldest'],
     facts: ['offered'],
   });
-  const late = usePart({
+  const late = useSubscription({
     part: 'table',
     table: 'offers',
     from: 0,
@@ -135,9 +135,9 @@ function Holders({ offered }: { readonly offered: Amounts }) {
       place: 'a',
       style: 'name',
       cell: (row) => (
-        <ThingLink table="frameworks" id={row.key}>
+        <EntityLink table="frameworks" id={row.key}>
           {cellText(row, 'name')}
-        </ThingLink>
+        </EntityLink>
       ),
     },
     { heading: 'Offers', place: 'c', style: 'num', label: 'offers', cell: (row) => cellText(row, 'offers') },
@@ -147,7 +147,7 @@ function Holders({ offered }: { readonly offered: Amounts }) {
       place: 'e',
       style: 'most',
       cell: (row) => (
-        <Band
+        <CapacityBar
           total={offered.cpus}
           allocated={0}
           offered={cpusOf(row)}
@@ -159,7 +159,7 @@ function Holders({ offered }: { readonly offered: Amounts }) {
       heading: 'Oldest',
       place: 'b',
       style: 'num',
-      cell: (row) => <Mark severity={slow.has(row.key) ? 'bad' : 'normal'}>{cellText(row, 'oldest')}</Mark>,
+      cell: (row) => <StatusLabel severity={slow.has(row.key) ? 'bad' : 'normal'}>{cellText(row, 'oldest')}</StatusLabel>,
     },
   ];
   const more = part.size - part.rows.length;
@@ -172,8 +172,8 @@ function Holders({ offered }: { readonly offered: Amounts }) {
 
 function NoOffers() {
   return (
-    <Say title="No offers are held">
+    <EmptyState title="No offers are held">
       Every offer was answered, or nothing is free. Why a framework gets none, its own page says.
-    </Say>
+    </EmptyState>
   );
 }

@@ -1,18 +1,18 @@
 /** Overview page: cluster health and problems, resource allocation, and recent activity. */
 import { useState } from 'react';
 import { formatCount, formatCounted, formatPercent, formatRate } from '../../../base/text/format.js';
-import { usePart } from '../live/hooks.js';
+import { useSubscription } from '../live/hooks.js';
 import { AgentMap } from '../parts/agent-map.js';
-import { Band, capacityKeys, Legend } from '../parts/band.js';
-import { Capacity } from '../parts/capacity.js';
-import { Bars } from '../parts/chart.js';
+import { CapacityBar, capacityLegendKeys, Legend } from '../parts/band.js';
+import { CapacityTable } from '../parts/capacity.js';
+import { BarChart } from '../parts/chart.js';
 import { Issues } from '../parts/issues.js';
 import { NoAgents } from '../parts/no-agents.js';
 import { Panel } from '../parts/panel.js';
 import { Loading } from '../parts/say.js';
-import { Mark, stateWord } from '../parts/state.js';
-import { ThingLink } from '../parts/thing-link.js';
-import type { HistoryPart, TableRow, TotalsPart } from '../protocol.js';
+import { StatusLabel, formatStateLabel } from '../parts/state.js';
+import { EntityLink } from '../parts/thing-link.js';
+import type { HistoryPayload, TableRow, TotalsPayload } from '../protocol.js';
 import { Page } from '../shell/page.js';
 import { Link, pathTo } from '../shell/router.js';
 import { fieldColumn, type GridColumn } from '../table/columns.js';
@@ -23,17 +23,17 @@ import { describeCluster } from './cluster-words.js';
 
 /** Number of problems shown until the user expands the list. */
 const FIRST_ISSUES = 5;
-const MOST_ISSUES = 100;
-const MOST_SQUARES = 520;
-const MOST_TROUBLED = 8;
-const MOST_ROLES = 8;
-const MOST_FAILURES = 8;
+const MAX_ISSUES = 100;
+const MAX_MAP_AGENTS = 520;
+const MAX_PROBLEM_AGENTS = 8;
+const MAX_ROLES = 8;
+const MAX_FAILURES = 8;
 
 export default function Overview() {
-  const cluster = usePart({ part: 'cluster' });
-  const totals = usePart({ part: 'totals' });
+  const cluster = useSubscription({ part: 'cluster' });
+  const totals = useSubscription({ part: 'totals' });
   const [isAll, setAll] = useState(false);
-  const problems = usePart({ part: 'problems', count: isAll ? MOST_ISSUES : FIRST_ISSUES });
+  const problems = useSubscription({ part: 'problems', count: isAll ? MAX_ISSUES : FIRST_ISSUES });
   if (cluster === undefined || totals === undefined || problems === undefined) return <Loading lines={12} />;
   return (
     <Page {...describeCluster(cluster, totals, problems.total, problems.isComplete)} command="mesoctl top">
@@ -48,8 +48,8 @@ export default function Overview() {
       )}
       {totals.agentCount === 0 ? <NoAgents /> : <Resources totals={totals} sight={cluster.sight} />}
       <div className="cols">
-        {totals.agentCount > MOST_SQUARES && <TroubledAgents total={totals.agentCount} />}
-        {totals.agentCount > 0 && totals.agentCount <= MOST_SQUARES && <Agents />}
+        {totals.agentCount > MAX_MAP_AGENTS && <ProblemAgents total={totals.agentCount} />}
+        {totals.agentCount > 0 && totals.agentCount <= MAX_MAP_AGENTS && <Agents />}
         <LastMinutes />
         <Roles />
         <Failures />
@@ -59,7 +59,7 @@ export default function Overview() {
 }
 
 interface ResourcesProps {
-  readonly totals: TotalsPart;
+  readonly totals: TotalsPayload;
   readonly sight: string;
 }
 
@@ -67,8 +67,8 @@ function Resources({ totals, sight }: ResourcesProps) {
   const isPart = sight !== '';
   const about = isPart ? `Allocated and offered: ${sight}. Others: whoever else` : undefined;
   return (
-    <Panel title="Resources" about={about} side={<Legend parts={capacityKeys(isPart)} />}>
-      <Capacity
+    <Panel title="Resources" about={about} side={<Legend parts={capacityLegendKeys(isPart)} />}>
+      <CapacityTable
         caption="Resources of the registered agents"
         whole="All registered agents"
         {...totals}
@@ -79,7 +79,7 @@ function Resources({ totals, sight }: ResourcesProps) {
 }
 
 function Agents() {
-  const map = usePart({ part: 'map' });
+  const map = useSubscription({ part: 'map' });
   if (map === undefined) return null;
   const about = `${formatCount(map.total)}${map.by === '' ? '' : `, by ${map.by}`}. Height: share allocated`;
   return (
@@ -90,13 +90,13 @@ function Agents() {
 }
 
 /** Lists the agents in abnormal states. Replaces the agent map on clusters that are too large for it. */
-function TroubledAgents({ total }: { readonly total: number }) {
-  const part = usePart({
+function ProblemAgents({ total }: { readonly total: number }) {
+  const part = useSubscription({
     part: 'table',
     table: 'agents',
     filter: 'severity!=normal',
     from: 0,
-    count: MOST_TROUBLED,
+    count: MAX_PROBLEM_AGENTS,
     columns: ['host', 'state', 'tasks', 'age'],
   });
   if (part === undefined) return null;
@@ -121,10 +121,10 @@ const AGENTS_LINK = <Link to="/agents">as a table</Link>;
 
 const POINTS = 120;
 /** Number of history points averaged into one bar. */
-const JOINED = 2;
+const POINTS_PER_BAR = 2;
 
 function LastMinutes() {
-  const history = usePart({ part: 'history' });
+  const history = useSubscription({ part: 'history' });
   if (history === undefined) return null;
   const { last5Minutes, now, secondsPerPoint } = history;
   const minutes = (POINTS * secondsPerPoint) / 60;
@@ -132,7 +132,7 @@ function LastMinutes() {
     <Panel title={`Last ${minutes} minutes`} wide={5}>
       <Rate title="tasks launched" values={history.launchesPerSecond} now={now.launchesPerSecond} />
       <Rate title="offers made" values={history.offersPerSecond} now={now.offersPerSecond} />
-      <p className="hint">{endsOf(last5Minutes)}</p>
+      <p className="hint">{terminationsText(last5Minutes)}</p>
     </Panel>
   );
 }
@@ -144,7 +144,7 @@ interface RateProps {
 }
 
 function Rate({ title, values, now }: RateProps) {
-  const bars = joined(values);
+  const bars = downsample(values);
   const peak = formatRate(Math.max(now, ...bars));
   return (
     <figure>
@@ -154,22 +154,22 @@ function Rate({ title, values, now }: RateProps) {
         </span>
         <span>peak {peak}</span>
       </figcaption>
-      <Bars values={bars} room={POINTS / JOINED} label={`${title} a second, peak ${peak}`} />
+      <BarChart values={bars} room={POINTS / POINTS_PER_BAR} label={`${title} a second, peak ${peak}`} />
     </figure>
   );
 }
 
 /** Averages adjacent points into bars. Starts from the end, so that the newest bar is always complete. */
-function joined(values: readonly number[]): readonly number[] {
+function downsample(values: readonly number[]): readonly number[] {
   const means: number[] = [];
-  for (let end = values.length; end > 0; end -= JOINED) {
-    const points = values.slice(Math.max(0, end - JOINED), end);
+  for (let end = values.length; end > 0; end -= POINTS_PER_BAR) {
+    const points = values.slice(Math.max(0, end - POINTS_PER_BAR), end);
     means.unshift(points.reduce((sum, value) => sum + value, 0) / points.length);
   }
   return means;
 }
 
-function endsOf({ seconds, finished, failed, lost }: HistoryPart['last5Minutes']): string {
+function terminationsText({ seconds, finished, failed, lost }: HistoryPayload['last5Minutes']): string {
   if (seconds === 0) return '';
   const time = seconds >= 300 ? '5 minutes' : `${seconds} s`;
   return `In the last ${time}: ${formatCounted(finished, 'task')} finished, ${formatCount(failed)} failed, ${formatCount(lost)} lost.`;
@@ -181,17 +181,17 @@ function shareOf(row: TableRow, name: string): number {
 }
 
 function Roles() {
-  const part = usePart({
+  const part = useSubscription({
     part: 'table',
     table: 'roles',
     from: 0,
-    count: MOST_ROLES,
+    count: MAX_ROLES,
     order: { column: 'share', descending: true },
     columns: ['role', 'note'],
     facts: ['dominant_share', 'fair_share'],
   });
   if (part === undefined || part.size === 0) return null;
-  const most = Math.max(
+  const max = Math.max(
     0.01,
     ...part.rows.flatMap((row) => [shareOf(row, 'dominant_share'), shareOf(row, 'fair_share')]),
   );
@@ -201,9 +201,9 @@ function Roles() {
       place: 'a',
       style: 'name',
       cell: (row) => (
-        <ThingLink table="roles" id={row.key}>
+        <EntityLink table="roles" id={row.key}>
           {row.key}
-        </ThingLink>
+        </EntityLink>
       ),
     },
     { heading: 'Has', place: 'b', style: 'num', cell: (row) => formatPercent(shareOf(row, 'dominant_share')) },
@@ -216,7 +216,7 @@ function Roles() {
         const has = shareOf(row, 'dominant_share');
         const fair = shareOf(row, 'fair_share');
         const label = `has ${formatPercent(has)}, fair ${formatPercent(fair)}`;
-        return <Band total={most} allocated={has} mark={fair > 0 ? fair : undefined} label={label} />;
+        return <CapacityBar total={max} allocated={has} mark={fair > 0 ? fair : undefined} label={label} />;
       },
     },
     {
@@ -229,7 +229,7 @@ function Roles() {
     {
       heading: 'State',
       place: 'c',
-      cell: (row) => row.severity !== 'normal' && <Mark severity={row.severity}>{row.note}</Mark>,
+      cell: (row) => row.severity !== 'normal' && <StatusLabel severity={row.severity}>{row.note}</StatusLabel>,
     },
   ];
   return (
@@ -251,18 +251,18 @@ const FAILURE_COLUMNS = [
   TASK_COLUMNS.task,
   fieldColumn('state', 'Cause', 'e', {
     style: 'flex',
-    cell: (row) => <Mark severity={row.severity}>{row.note || stateWord(String(row.cells.state))}</Mark>,
+    cell: (row) => <StatusLabel severity={row.severity}>{row.note || formatStateLabel(String(row.cells.state))}</StatusLabel>,
   }),
   TASK_COLUMNS.framework,
   TASK_COLUMNS.since,
 ];
 
 function Failures() {
-  const part = usePart({
+  const part = useSubscription({
     part: 'table',
     table: 'tasks',
     from: 0,
-    count: MOST_FAILURES,
+    count: MAX_FAILURES,
     filter: 'severity=bad',
     columns: ['task', 'state', 'framework', 'since'],
   });

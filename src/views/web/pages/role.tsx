@@ -2,10 +2,10 @@
 import { useState } from 'react';
 import { formatPercent, formatScalar } from '../../../base/text/format.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
-import { usePart } from '../live/hooks.js';
-import { useThing } from '../live/use-thing.js';
+import { useSubscription } from '../live/hooks.js';
+import { useEntity } from '../live/use-thing.js';
 import { Loading } from '../parts/say.js';
-import { WhyNot } from '../parts/why-not.js';
+import { OfferExplanation } from '../parts/why-not.js';
 import type { TableRow } from '../protocol.js';
 import type { PageProps } from '../routes.js';
 import { Page } from '../shell/page.js';
@@ -13,17 +13,17 @@ import { Link } from '../shell/router.js';
 import { QuotaEditor } from './role/quota-editor.js';
 import { RoleAmounts } from './role/role-amounts.js';
 import { RoleFrameworks } from './role/role-frameworks.js';
-import { roleFacts, standingOfRole, withOffers } from './role/standing.js';
+import { roleRecord, roleStatusPhrase, allocatedPlusOffered } from './role/standing.js';
 
 /** Also renders for an unused role, so that its quota can be set in advance. */
 export default function Role({ params: { role: name = '' } }: PageProps) {
-  const thing = useThing('roles', name);
-  const cluster = usePart({ part: 'cluster' });
-  const totals = usePart({ part: 'totals' });
+  const entity = useEntity('roles', name);
+  const cluster = useSubscription({ part: 'cluster' });
+  const totals = useSubscription({ part: 'totals' });
   const [command, setCommand] = useState('');
-  if (thing === undefined) return <Loading lines={12} />;
-  const row = thing.state === 'here' ? thing.row : null;
-  const facts = row === null ? undefined : roleFacts(row);
+  if (entity === undefined) return <Loading lines={12} />;
+  const row = entity.state === 'here' ? entity.row : null;
+  const record = row === null ? undefined : roleRecord(row);
   return (
     <Page
       {...headOf(name, row)}
@@ -32,14 +32,14 @@ export default function Role({ params: { role: name = '' } }: PageProps) {
     >
       <div className="cols">
         <div className="w8">
-          {facts !== undefined && <RoleAmounts name={name} facts={facts} />}
-          {facts !== undefined && <WhyNot title="Why no more offers?" question={{ role: name }} />}
+          {record !== undefined && <RoleAmounts name={name} facts={record} />}
+          {record !== undefined && <OfferExplanation title="Why no more offers?" question={{ role: name }} />}
           <RoleFrameworks name={name} />
         </div>
         <QuotaEditor
           role={name}
           cluster={cluster?.name || 'this cluster'}
-          has={facts === undefined ? undefined : withOffers(facts)}
+          has={record === undefined ? undefined : allocatedPlusOffered(record)}
           total={totals?.total}
           onCommand={setCommand}
         />
@@ -50,10 +50,10 @@ export default function Role({ params: { role: name = '' } }: PageProps) {
 
 function headOf(name: string, row: TableRow | null) {
   if (row === null) return { title: `Nobody uses ${name}`, lead: 'A quota can be set all the same.' };
-  const { allocated, dominant_share, fair_share, weight } = roleFacts(row);
+  const { allocated, dominant_share, fair_share, weight } = roleRecord(row);
   const fair = fair_share === null ? ', and wants no more now' : `; ${formatPercent(fair_share)} would be fair`;
   return {
-    title: `${name} ${standingOfRole(row)}`.trim(),
+    title: `${name} ${roleStatusPhrase(row)}`.trim(),
     severity: row.severity,
     lead: `It has ${formatScalar(allocated.cpus)} cpus, ${formatPercent(dominant_share)} of the cluster${fair}. Its weight is ${weight}.`,
   };

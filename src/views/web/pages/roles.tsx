@@ -1,31 +1,31 @@
 /** Role list page, most severe tree first, with actual and fair shares, guarantees and limits. */
 import { useMemo, useState } from 'react';
 import { formatCount, formatPercent } from '../../../base/text/format.js';
-import { usePart } from '../live/hooks.js';
+import { useSubscription } from '../live/hooks.js';
 import { Size } from '../parts/amount.js';
-import { AskingButton } from '../parts/asking-button.js';
-import { Band } from '../parts/band.js';
-import { Say } from '../parts/say.js';
-import { capital, Mark } from '../parts/state.js';
-import { pathOfThing, ThingLink } from '../parts/thing-link.js';
-import type { TablePart, TableRow } from '../protocol.js';
+import { ConfirmButton } from '../parts/asking-button.js';
+import { CapacityBar } from '../parts/band.js';
+import { EmptyState } from '../parts/say.js';
+import { capitalize, StatusLabel } from '../parts/state.js';
+import { entityPath, EntityLink } from '../parts/thing-link.js';
+import type { TablePayload, TableRow } from '../protocol.js';
 import { Page } from '../shell/page.js';
-import { Link, navigate, useQuery } from '../shell/router.js';
+import { Link, navigate, useQueryParam } from '../shell/router.js';
 import { fieldColumn, type LiveColumn } from '../table/columns.js';
 import { FilterBar } from '../table/filter-bar.js';
-import { LiveTable, ShownCount, useTable } from '../table/live-table.js';
-import { NothingFits } from '../table/nothing-fits.js';
-import { ROLE_FACTS, roleFacts, standingOfRole } from './role/standing.js';
+import { LiveTable, RowCount, useTable } from '../table/live-table.js';
+import { NoFilterMatches } from '../table/nothing-fits.js';
+import { ROLE_JSON_FIELDS, roleRecord, roleStatusPhrase } from './role/standing.js';
 
 const COLUMNS: readonly LiveColumn[] = [
   fieldColumn('role', 'Role', 'a', { style: 'name', cell: (row) => <RoleName name={row.key} /> }),
-  fieldColumn('note', 'State', 'b', { cell: (row) => <Mark severity={row.severity}>{capital(row.note)}</Mark> }),
+  fieldColumn('note', 'State', 'b', { cell: (row) => <StatusLabel severity={row.severity}>{capitalize(row.note)}</StatusLabel> }),
   fieldColumn('weight', 'Weight', 'x', { style: 'num' }),
   fieldColumn('cpu', 'CPU', 'c', { style: 'num', label: 'cpu' }),
   fieldColumn('guarantee', 'CPU guaranteed', 'x', { style: 'num' }),
   fieldColumn('limit', 'CPU limit', 'x', { style: 'num' }),
   fieldColumn('reserved', 'Reserved', 'x', { style: 'num lo' }),
-  fieldColumn('mem', 'Memory', 'x', { style: 'num lo', cell: (row) => <Size mb={roleFacts(row).allocated.mem_mb} /> }),
+  fieldColumn('mem', 'Memory', 'x', { style: 'num lo', cell: (row) => <Size mb={roleRecord(row).allocated.mem_mb} /> }),
   fieldColumn('share', 'Share', 'd', { style: 'num', label: 'share' }),
 ];
 
@@ -33,20 +33,20 @@ const COLUMNS: readonly LiveColumn[] = [
 function RoleName({ name }: { readonly name: string }) {
   const slash = name.lastIndexOf('/') + 1;
   return (
-    <ThingLink table="roles" id={name}>
+    <EntityLink table="roles" id={name}>
       {slash > 0 && <span className="u">{name.slice(0, slash)}</span>}
       {name.slice(slash)}
-    </ThingLink>
+    </EntityLink>
   );
 }
 
 function fairColumn(scale: number): LiveColumn {
   const cell = (row: TableRow) => {
-    const { dominant_share: has, fair_share: fair } = roleFacts(row);
+    const { dominant_share: has, fair_share: fair } = roleRecord(row);
     const label =
       fair === null ? `has ${formatPercent(has)}` : `has ${formatPercent(has)}, fair ${formatPercent(fair)}`;
     return (
-      <Band total={scale} allocated={has} mark={fair === null ? undefined : Math.min(fair, scale)} label={label} />
+      <CapacityBar total={scale} allocated={has} mark={fair === null ? undefined : Math.min(fair, scale)} label={label} />
     );
   };
   return { field: 'fair', heading: 'against its fair share', place: 'e', style: 'wide', cell };
@@ -66,30 +66,30 @@ function useScale(): number {
       columns: [],
       facts: ['dominant_share', 'fair_share'],
     }) as const;
-  const parts = [usePart(largest('share')), usePart(largest('fair'))];
-  const shares = parts.flatMap((part) => part?.rows.map(roleFacts) ?? []);
-  const most = Math.max(0, ...shares.flatMap(({ dominant_share, fair_share }) => [dominant_share, fair_share ?? 0]));
-  return SCALES.find((scale) => scale > 1.02 * most) ?? 1;
+  const parts = [useSubscription(largest('share')), useSubscription(largest('fair'))];
+  const shares = parts.flatMap((part) => part?.rows.map(roleRecord) ?? []);
+  const max = Math.max(0, ...shares.flatMap(({ dominant_share, fair_share }) => [dominant_share, fair_share ?? 0]));
+  return SCALES.find((scale) => scale > 1.02 * max) ?? 1;
 }
 
-const MOST_TROUBLED = 50;
+const MAX_PROBLEM_ROLES = 50;
 
 export default function Roles() {
-  const troubled = usePart({
+  const withProblems = useSubscription({
     part: 'table',
     table: 'roles',
     filter: 'severity!=normal',
     from: 0,
-    count: MOST_TROUBLED,
+    count: MAX_PROBLEM_ROLES,
     columns: [],
-    facts: ROLE_FACTS,
+    facts: ROLE_JSON_FIELDS,
   });
-  const [filter, setFilter] = useQuery('filter');
+  const [filter, setFilter] = useQueryParam('filter');
   const scale = useScale();
   const columns = useMemo(() => [...COLUMNS, fairColumn(scale)], [scale]);
-  const view = useTable({ table: 'roles', columns, facts: ROLE_FACTS, filter });
+  const view = useTable({ table: 'roles', columns, facts: ROLE_JSON_FIELDS, filter });
   return (
-    <Page {...headOf(troubled, view.part?.total)} command="mesoctl role list" actions={<OtherRole />}>
+    <Page {...headOf(withProblems, view.part?.total)} command="mesoctl role list" actions={<OtherRole />}>
       <FilterBar
         table="roles"
         filter={filter}
@@ -102,29 +102,29 @@ export default function Roles() {
         ]}
         onChange={setFilter}
       >
-        <ShownCount view={view} noun="roles" />
+        <RowCount view={view} noun="roles" />
       </FilterBar>
       <LiveTable
         view={view}
         caption="Roles"
-        empty={filter === '' ? <NoRoles /> : <NothingFits noun="role" filter={filter} onClear={() => setFilter('')} />}
+        empty={filter === '' ? <NoRoles /> : <NoFilterMatches noun="role" filter={filter} onClear={() => setFilter('')} />}
       />
     </Page>
   );
 }
 
-function headOf(troubled: TablePart | undefined, total: number | undefined) {
-  if (troubled === undefined || total === undefined) return { title: 'Roles and quota' };
-  const worst = troubled.rows.find(({ severity }) => severity === 'bad') ?? troubled.rows[0];
+function headOf(withProblems: TablePayload | undefined, total: number | undefined) {
+  if (withProblems === undefined || total === undefined) return { title: 'Roles and quota' };
+  const worst = withProblems.rows.find(({ severity }) => severity === 'bad') ?? withProblems.rows[0];
   if (worst === undefined)
     return { title: 'Roles and quota', lead: total === 0 ? '' : 'Every role has what is guaranteed to it.' };
-  const others = troubled.size - 1;
+  const others = withProblems.size - 1;
   return {
-    title: `${worst.key} ${standingOfRole(worst)}`,
+    title: `${worst.key} ${roleStatusPhrase(worst)}`,
     severity: worst.severity,
     lead: (
       <>
-        <Link to={pathOfThing('roles', worst.key)}>Why?</Link>
+        <Link to={entityPath('roles', worst.key)}>Why?</Link>
         {others > 0 && ` ${formatCount(others)} more ${others === 1 ? 'role needs' : 'roles need'} a look.`}
       </>
     ),
@@ -135,11 +135,11 @@ function headOf(troubled: TablePart | undefined, total: number | undefined) {
 function OtherRole() {
   const [name, setName] = useState('');
   const open = async () => {
-    navigate(pathOfThing('roles', name.trim()));
+    navigate(entityPath('roles', name.trim()));
     return '';
   };
   return (
-    <AskingButton
+    <ConfirmButton
       name="Quota for another role…"
       title="Quota for a role that is not listed"
       action="Go on"
@@ -150,14 +150,14 @@ function OtherRole() {
         Name of the role
         <input value={name} required placeholder="web/front" onChange={(event) => setName(event.target.value)} />
       </label>
-    </AskingButton>
+    </ConfirmButton>
   );
 }
 
 function NoRoles() {
   return (
-    <Say title="No roles are in use">
+    <EmptyState title="No roles are in use">
       A role is there as soon as a framework registers in it, or something is reserved or guaranteed to it.
-    </Say>
+    </EmptyState>
   );
 }

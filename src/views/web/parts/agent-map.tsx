@@ -5,8 +5,8 @@
 import type { CSSProperties } from 'react';
 import { formatPercent } from '../../../base/text/format.js';
 import type { MapAgent } from '../protocol.js';
-import { Glyph, stateWord } from './state.js';
-import { ThingLink } from './thing-link.js';
+import { Glyph, formatStateLabel } from './state.js';
+import { EntityLink } from './thing-link.js';
 
 interface AgentMapProps {
   readonly agents: readonly MapAgent[];
@@ -16,24 +16,24 @@ interface AgentMapProps {
 }
 
 /** Width of a row, in squares. Small groups share a row. */
-const IN_LINE = 29;
+const SQUARES_PER_ROW = 29;
 /** Width of a group's label and the gap before it, in squares. */
-const OF_NAME = 3;
+const LABEL_SQUARES = 3;
 
 /**
  * Computes the number of groups per row (`across`) and of squares per group row. Squares stay large enough for a glyph
  * on big clusters, without becoming oversized on small ones.
  */
-export function arrange(groupSizes: readonly number[]): { readonly across: number; readonly squares: number } {
+export function layoutAgentMap(groupSizes: readonly number[]): { readonly across: number; readonly squares: number } {
   const largest = Math.max(1, ...groupSizes);
-  const most = Math.max(1, Math.floor(IN_LINE / (largest + OF_NAME)));
-  const across = Math.min(most, Math.max(1, groupSizes.length));
-  return { across, squares: Math.floor(IN_LINE / across) - OF_NAME };
+  const maxAcross = Math.max(1, Math.floor(SQUARES_PER_ROW / (largest + LABEL_SQUARES)));
+  const across = Math.min(maxAcross, Math.max(1, groupSizes.length));
+  return { across, squares: Math.floor(SQUARES_PER_ROW / across) - LABEL_SQUARES };
 }
 
 export function AgentMap({ agents, isBig = false, onPoint }: AgentMapProps) {
   const groups = Map.groupBy(agents, ({ group }) => group);
-  const { across, squares } = arrange(Array.from(groups.values(), ({ length }) => length));
+  const { across, squares } = layoutAgentMap(Array.from(groups.values(), ({ length }) => length));
   const sizes = { '--across': across, '--squares': squares } as CSSProperties;
   return (
     <ol className={`map ${isBig ? 'big' : ''} ${across > 1 ? 'small' : ''}`} style={sizes}>
@@ -58,19 +58,19 @@ interface SquareProps {
 
 function Square({ agent, onPoint }: SquareProps) {
   const { key, host, state, severity, share } = agent;
-  const words = `${host}, ${stateWord(state).toLowerCase()}, ${formatPercent(share)} allocated`;
+  const label = `${host}, ${formatStateLabel(state).toLowerCase()}, ${formatPercent(share)} allocated`;
   const filled = Math.round(100 * share);
   const point = () => onPoint?.(key);
   return (
     <li onPointerEnter={point} onFocus={point}>
-      <ThingLink table="agents" id={key} title={words} className="square">
+      <EntityLink table="agents" id={key} title={label} className="square">
         <svg aria-hidden="true">
           <rect className="b-free" width="100%" height="100%" />
           <rect className="b-alloc" y={`${100 - filled}%`} width="100%" height={`${filled}%`} />
         </svg>
         <Glyph severity={severity} />
-        <span className="sr">{words}</span>
-      </ThingLink>
+        <span className="sr">{label}</span>
+      </EntityLink>
     </li>
   );
 }

@@ -22,7 +22,7 @@ export function Size({ mb }: { readonly mb: number }) {
 }
 
 /** Renders a number out of a total, such as `27/32`. */
-export function PartOf({ part, whole }: { readonly part: number; readonly whole: number }) {
+export function CountOfTotal({ part, whole }: { readonly part: number; readonly whole: number }) {
   return (
     <>
       {formatScalar(part)}
@@ -32,7 +32,7 @@ export function PartOf({ part, whole }: { readonly part: number; readonly whole:
 }
 
 /** Renders a size out of a total, such as `118/128 G`. Both inputs are in MB. */
-export function SizeOf({ part, whole }: { readonly part: number; readonly whole: number }) {
+export function SizeOfTotal({ part, whole }: { readonly part: number; readonly whole: number }) {
   const text = formatSize(whole);
   const unit = text.at(-1) ?? '';
   const scale = 1024 ** 'MGTP'.indexOf(unit);

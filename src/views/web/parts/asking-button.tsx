@@ -1,37 +1,37 @@
 /** Buttons that open a confirmation dialog before making a change. */
 import { type ComponentProps, type ReactNode, useState } from 'react';
-import { type Takes, useBan } from '../shell/account.js';
-import { Question } from './question.js';
+import { type RequiredPermission, usePermissionDenial } from '../shell/account.js';
+import { ConfirmDialog } from './question.js';
 
-interface AskingButtonProps extends Omit<ComponentProps<typeof Question>, 'onClose'> {
+interface ConfirmButtonProps extends Omit<ComponentProps<typeof ConfirmDialog>, 'onClose'> {
   /** The button's label, with an ellipsis to indicate that a dialog follows: `Kill…` */
   readonly name: string;
 }
 
-export function AskingButton({ name, ...question }: AskingButtonProps) {
+export function ConfirmButton({ name, ...dialogProps }: ConfirmButtonProps) {
   return (
-    <QuestionButton name={name} takes={question.takes}>
-      {(onClose) => <Question {...question} onClose={onClose} />}
-    </QuestionButton>
+    <DialogButton name={name} takes={dialogProps.takes}>
+      {(onClose) => <ConfirmDialog {...dialogProps} onClose={onClose} />}
+    </DialogButton>
   );
 }
 
-interface QuestionButtonProps {
+interface DialogButtonProps {
   readonly name: string;
-  readonly takes?: Takes | undefined;
+  readonly takes?: RequiredPermission | undefined;
   /** Renders the dialog. It is mounted only while open, so its form state resets when it closes. */
   readonly children: (onClose: () => void) => ReactNode;
 }
 
-export function QuestionButton({ name, takes, children }: QuestionButtonProps) {
-  const [isAsked, setAsked] = useState(false);
-  const ban = useBan(takes);
+export function DialogButton({ name, takes, children }: DialogButtonProps) {
+  const [isOpen, setOpen] = useState(false);
+  const deniedReason = usePermissionDenial(takes);
   return (
     <>
-      <button type="button" className="btn" disabled={ban !== ''} title={ban} onClick={() => setAsked(true)}>
+      <button type="button" className="btn" disabled={deniedReason !== ''} title={deniedReason} onClick={() => setOpen(true)}>
         {name}
       </button>
-      {isAsked && children(() => setAsked(false))}
+      {isOpen && children(() => setOpen(false))}
     </>
   );
 }

@@ -4,7 +4,7 @@
  */
 import { formatPercent } from '../../../base/text/format.js';
 
-export interface BandParts {
+export interface CapacityBarAmounts {
   readonly total: number;
   readonly allocated: number;
   readonly offered?: number | undefined;
@@ -13,7 +13,7 @@ export interface BandParts {
   readonly others?: number | undefined;
 }
 
-interface BandProps extends BandParts {
+interface CapacityBarProps extends CapacityBarAmounts {
   readonly size?: 'big' | 'thin' | undefined;
   /** Amount at which to draw a marker line, such as a fair share, a guarantee or a limit. */
   readonly mark?: number | undefined;
@@ -21,17 +21,17 @@ interface BandProps extends BandParts {
   readonly label?: string | undefined;
 }
 
-export function Band({ size, mark, label, ...parts }: BandProps) {
+export function CapacityBar({ size, mark, label, ...parts }: CapacityBarProps) {
   const { total, allocated, offered = 0, reserved = 0, others = 0 } = parts;
   const text = label ?? shareText(parts);
   return (
     <svg className={size === undefined ? 'band' : `band ${size}`} role="img" aria-label={text}>
       <title>{text}</title>
       <rect className="b-free" width="100%" height="100%" />
-      <Part className="b-alloc" from={0} amount={allocated} total={total} />
-      <Part className="b-offer" from={allocated} amount={offered} total={total} />
-      <Part className="b-res" from={allocated + offered} amount={reserved} total={total} />
-      <Part className="b-other" from={allocated + offered + reserved} amount={others} total={total} />
+      <Segment className="b-alloc" from={0} amount={allocated} total={total} />
+      <Segment className="b-offer" from={allocated} amount={offered} total={total} />
+      <Segment className="b-res" from={allocated + offered} amount={reserved} total={total} />
+      <Segment className="b-other" from={allocated + offered + reserved} amount={others} total={total} />
       {mark !== undefined && total > 0 && (
         <rect className="b-mark" x={percent(mark, total)} width="2" height="100%" transform="translate(-2 0)" />
       )}
@@ -39,14 +39,14 @@ export function Band({ size, mark, label, ...parts }: BandProps) {
   );
 }
 
-interface PartProps {
+interface SegmentProps {
   readonly className: string;
   readonly from: number;
   readonly amount: number;
   readonly total: number;
 }
 
-function Part({ className, from, amount, total }: PartProps) {
+function Segment({ className, from, amount, total }: SegmentProps) {
   if (total <= 0 || amount <= 0 || from >= total) return null;
   return (
     <rect
@@ -62,7 +62,7 @@ function percent(part: number, whole: number): string {
   return `${Number(((100 * part) / whole).toFixed(2))}%`;
 }
 
-function shareText({ total, allocated, offered = 0, reserved = 0, others = 0 }: BandParts): string {
+function shareText({ total, allocated, offered = 0, reserved = 0, others = 0 }: CapacityBarAmounts): string {
   const free = Math.max(0, total - allocated - offered - reserved - others);
   const texts = [`${formatPercent(allocated, total)} allocated`];
   if (offered > 0) texts.push(`${formatPercent(offered, total)} offered`);
@@ -80,7 +80,7 @@ const KEYS = {
 } as const;
 
 /** Returns the legend entries for a capacity bar. `others` adds the entry for hidden frameworks. */
-export function capacityKeys(others: boolean): readonly (keyof typeof KEYS)[] {
+export function capacityLegendKeys(others: boolean): readonly (keyof typeof KEYS)[] {
   return ['allocated', 'offered', ...(others ? (['others'] as const) : []), 'free'];
 }
 
@@ -101,7 +101,7 @@ export function Legend({ parts }: { readonly parts: readonly (keyof typeof KEYS)
 }
 
 /** SVG definitions of the fill patterns. Render this once per document. */
-export function Textures() {
+export function BarFillPatterns() {
   return (
     <svg className="defs" aria-hidden="true">
       <defs>

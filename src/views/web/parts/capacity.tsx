@@ -7,7 +7,7 @@ import { type Amounts, RESOURCE_KINDS, type ResourceKind } from '../../facts/amo
 import type { GridColumn } from '../table/columns.js';
 import { Grid } from '../table/grid.js';
 import { withUnit } from './amount.js';
-import { Band } from './band.js';
+import { CapacityBar } from './band.js';
 
 export const RESOURCE_NAMES: Readonly<Record<ResourceKind['name'], string>> = {
   cpus: 'CPU',
@@ -16,7 +16,7 @@ export const RESOURCE_NAMES: Readonly<Record<ResourceKind['name'], string>> = {
   gpus: 'GPU',
 };
 
-interface CapacityProps {
+interface CapacityTableProps {
   readonly caption: string;
   /** Heading of the bar column, which names what the bars cover: `All registered agents`. */
   readonly whole: string;
@@ -29,7 +29,7 @@ interface CapacityProps {
   readonly reserved?: Amounts;
 }
 
-export function Capacity({ caption, whole, total, allocated, offered, others, free, reserved }: CapacityProps) {
+export function CapacityTable({ caption, whole, total, allocated, offered, others, free, reserved }: CapacityTableProps) {
   const amounts = (heading: string, of: Amounts, place: 'c' | 'd' | 'x'): GridColumn<ResourceKind> => ({
     heading,
     place,
@@ -49,7 +49,7 @@ export function Capacity({ caption, whole, total, allocated, offered, others, fr
       place: 'e',
       style: 'wide',
       cell: ({ name }) => (
-        <Band
+        <CapacityBar
           size="big"
           total={total[name]}
           allocated={allocated[name]}

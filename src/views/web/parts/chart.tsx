@@ -1,5 +1,5 @@
 /** Small zero-based bar chart with the oldest value on the left. The caller shows the numbers next to it as text. */
-interface BarsProps {
+interface BarChartProps {
   readonly values: readonly number[];
   /** Accessible label for screen readers. */
   readonly label: string;
@@ -10,15 +10,15 @@ interface BarsProps {
 /** Chart height in px. Must match the `.chart` CSS rule. */
 const HEIGHT = 32;
 
-export function Bars({ values, label, room }: BarsProps) {
-  const most = Math.max(...values, 0);
+export function BarChart({ values, label, room }: BarChartProps) {
+  const max = Math.max(...values, 0);
   const step = 100 / room;
   const first = Math.max(0, room - values.length);
   return (
     <svg className="chart" role="img" aria-label={label}>
       <line className="ax" x1="0" x2="100%" y1={HEIGHT - 0.5} y2={HEIGHT - 0.5} />
       {values.map((value, index) => {
-        const tall = most === 0 ? 0 : (value / most) * (HEIGHT - 4);
+        const tall = max === 0 ? 0 : (value / max) * (HEIGHT - 4);
         return tall === 0 ? null : (
           <rect
             // biome-ignore lint/suspicious/noArrayIndexKey: bars are identified by their position

@@ -12,7 +12,7 @@ export function CopyButton({ text, name = 'Copy', className = 'tool' }: CopyButt
   const [outcome, setOutcome] = useState('');
   const onClick = async () => {
     setOutcome(
-      await copy(typeof text === 'string' ? text : text()).then(
+      await copyToClipboard(typeof text === 'string' ? text : text()).then(
         () => 'Copied',
         () => 'Select it by hand',
       ),
@@ -27,7 +27,7 @@ export function CopyButton({ text, name = 'Copy', className = 'tool' }: CopyButt
 }
 
 /** Copies `text` to the clipboard. Rejects if the browser does not allow it. */
-export async function copy(text: string): Promise<void> {
+export async function copyToClipboard(text: string): Promise<void> {
   if (isSecureContext) await navigator.clipboard.writeText(text);
   else copySelected(text);
 }

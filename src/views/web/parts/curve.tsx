@@ -1,21 +1,21 @@
 /** Zero-based line chart of one metric over time, with its limit. The numbers also appear as text and in a table. */
 import { formatClock, formatTime } from '../../../base/text/format.js';
 
-export interface CurvePoint {
+export interface LineChartPoint {
   /** Sample time, in Unix seconds. */
   readonly at: number;
   readonly value: number;
 }
 
-interface CurveProps {
+interface LineChartProps {
   readonly name: string;
   /** The samples, oldest first. At least two are required. */
-  readonly points: readonly CurvePoint[];
-  readonly bound: Bound | undefined;
+  readonly points: readonly LineChartPoint[];
+  readonly bound: ChartThreshold | undefined;
   readonly format: (value: number) => string;
 }
 
-export interface Bound {
+export interface ChartThreshold {
   readonly value: number;
   /** Whether the value is a hard `limit`, or a request (`promised`) that usage may exceed. */
   readonly kind: 'limit' | 'promised';
@@ -24,32 +24,32 @@ export interface Bound {
 const WIDTH = 1000;
 const HEIGHT = 100;
 /** Headroom factor of the y axis above the largest value or the limit. */
-const AIR = 1.15;
+const HEADROOM = 1.15;
 const LABELS = 5;
 
-export function Curve({ name, points, bound, format }: CurveProps) {
+export function LineChart({ name, points, bound, format }: LineChartProps) {
   const [from, until] = [points[0]?.at ?? 0, points.at(-1)?.at ?? 0];
-  const most = Math.max(...points.map(({ value }) => value));
-  const top = Math.max(most, bound?.value ?? 0) * AIR || 1;
+  const peak = Math.max(...points.map(({ value }) => value));
+  const top = Math.max(peak, bound?.value ?? 0) * HEADROOM || 1;
   const x = (at: number) => (((at - from) / (until - from || 1)) * WIDTH).toFixed(1);
   const y = (value: number) => (HEIGHT - (value / top) * HEIGHT).toFixed(1);
   const line = points.map(({ at, value }) => `${x(at)},${y(value)}`).join(' ');
-  const boundWords = bound === undefined ? 'no limit' : `${bound.kind} ${format(bound.value)}`;
+  const thresholdText = bound === undefined ? 'no limit' : `${bound.kind} ${format(bound.value)}`;
   const times = Array.from({ length: LABELS }, (_, i) => from + ((until - from) * i) / (LABELS - 1));
   return (
     <figure className="curve">
       <figcaption>
         <span>
-          <b>{name}</b> at most {format(most)}
+          <b>{name}</b> at most {format(peak)}
         </span>
-        <span className={bound?.kind}>{boundWords}</span>
+        <span className={bound?.kind}>{thresholdText}</span>
       </figcaption>
       <svg
         className="chart tall"
         viewBox={`0 0 ${WIDTH} ${HEIGHT}`}
         preserveAspectRatio="none"
         role="img"
-        aria-label={`${name} from ${formatClock(from)} to ${formatClock(until)}: at most ${format(most)}, ${boundWords}`}
+        aria-label={`${name} from ${formatClock(from)} to ${formatClock(until)}: at most ${format(peak)}, ${thresholdText}`}
       >
         <polygon className="c-area" points={`0,${HEIGHT} ${line} ${WIDTH},${HEIGHT}`} />
         <polyline className="c-line" points={line} />

@@ -1,9 +1,9 @@
 /** Viewer for the daemon log of an agent or the leading master. */
-import { usePart } from '../live/hooks.js';
+import { useSubscription } from '../live/hooks.js';
 import { LogView } from './log-view.js';
 
 /** Shows the log of the agent with ID `agent`, or the leader's log if it is omitted. */
 export function DaemonLog({ agent }: { readonly agent?: string }) {
-  const part = usePart({ part: 'daemonLog', agent });
+  const part = useSubscription({ part: 'daemonLog', agent });
   return <LogView part={part} name="Its log" />;
 }

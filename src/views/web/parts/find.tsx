@@ -1,12 +1,12 @@
 /** Search input with autocomplete and spell checking disabled. */
 import type { ComponentProps } from 'react';
 
-interface FindProps extends Omit<ComponentProps<'input'>, 'onChange'> {
+interface SearchInputProps extends Omit<ComponentProps<'input'>, 'onChange'> {
   readonly value: string;
   readonly onFind: (value: string) => void;
 }
 
-export function Find({ onFind, ...rest }: FindProps) {
+export function SearchInput({ onFind, ...rest }: SearchInputProps) {
   return (
     <input
       className="filter"

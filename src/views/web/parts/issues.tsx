@@ -2,10 +2,10 @@
 import { type ReactNode, useState } from 'react';
 import type { Problem, TableName } from '../../facts/rows.js';
 import { Age } from '../live/age.js';
-import { useAnswer } from '../live/hooks.js';
-import { hasPage, Link, thingPath } from '../shell/router.js';
+import { useRequest } from '../live/hooks.js';
+import { hasPage, Link, detailPath } from '../shell/router.js';
 import { Glyph } from './state.js';
-import { pathOfThing } from './thing-link.js';
+import { entityPath } from './thing-link.js';
 
 const NOUNS = {
   agents: 'agent',
@@ -62,15 +62,15 @@ function Issue({ problem }: { readonly problem: Problem }) {
 }
 
 function pathOfProblem({ key, table }: Problem): string {
-  if (table === 'apps') return key === '' ? '/apps' : thingPath(table, key.slice(1));
-  return table === 'jobs' ? thingPath(table, key) : pathOfThing(table, key);
+  if (table === 'apps') return key === '' ? '/apps' : detailPath(table, key.slice(1));
+  return table === 'jobs' ? detailPath(table, key) : entityPath(table, key);
 }
 
 function Reason({ table, id }: { readonly table: TableName; readonly id: string }) {
-  const answer = useAnswer({ ask: 'explain', table, key: id });
-  if (answer.state === 'asking') return <p className="u">Asking…</p>;
-  if (answer.state === 'refused') return <p className="u">{answer.error.message}</p>;
-  return <Lines lines={answer.value} />;
+  const response = useRequest({ ask: 'explain', table, key: id });
+  if (response.state === 'asking') return <p className="u">Asking…</p>;
+  if (response.state === 'refused') return <p className="u">{response.error.message}</p>;
+  return <Lines lines={response.value} />;
 }
 
 function Lines({ lines }: { readonly lines: readonly string[] }) {

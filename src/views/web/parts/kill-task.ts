@@ -1,10 +1,10 @@
 /** Kills a task of any framework with the KILL_TASK extension call. */
-import { ask } from '../live/hooks.js';
+import { sendRequest } from '../live/hooks.js';
 
 /** Kills the task with row key `key`. Rejects with `Refused`. */
 export async function killTask(key: string): Promise<void> {
   const slash = key.indexOf('/');
   const framework_id = { value: key.slice(0, slash) };
   const task_id = { value: key.slice(slash + 1) };
-  await ask({ ask: 'mesoctl', call: { type: 'KILL_TASK', kill_task: { framework_id, task_id } } });
+  await sendRequest({ ask: 'mesoctl', call: { type: 'KILL_TASK', kill_task: { framework_id, task_id } } });
 }

@@ -4,15 +4,15 @@
  */
 import { memo, type ReactNode, useState } from 'react';
 import { formatCount } from '../../../base/text/format.js';
-import type { LogPart } from '../protocol.js';
+import type { LogPayload } from '../protocol.js';
 import { useKeys } from '../shell/keys.js';
-import { Find } from './find.js';
-import { Loading, Say } from './say.js';
+import { SearchInput } from './find.js';
+import { Loading, EmptyState } from './say.js';
 
 const BLOCK = 100;
 
 interface LogViewProps {
-  readonly part: LogPart | undefined;
+  readonly part: LogPayload | undefined;
   /** The log's display name, such as `stdout`. */
   readonly name: string;
   /** Additional toolbar controls. */
@@ -25,10 +25,10 @@ export function LogView({ part, name, children }: LogViewProps) {
   const [isFull, setFull] = useState(false);
   return (
     <div className={isFull ? 'log-view full' : 'log-view'}>
-      {isFull && <Leaving onLeave={() => setFull(false)} />}
+      {isFull && <EscapeHandler onLeave={() => setFull(false)} />}
       <div className="filters">
         {children}
-        <Find aria-label="Find in the log" placeholder="Only lines with…" value={wanted} onFind={setWanted} />
+        <SearchInput aria-label="Find in the log" placeholder="Only lines with…" value={wanted} onFind={setWanted} />
         <button type="button" className="btn plain" aria-pressed={isFull} onClick={() => setFull(!isFull)}>
           {isFull ? 'Back to the page' : 'Full screen'}
         </button>
@@ -42,13 +42,13 @@ export function LogView({ part, name, children }: LogViewProps) {
 }
 
 /** Binds Esc to leaving full-screen mode while mounted, overriding the page's own binding. */
-function Leaving({ onLeave }: { readonly onLeave: () => void }) {
+function EscapeHandler({ onLeave }: { readonly onLeave: () => void }) {
   useKeys({ Escape: onLeave });
   return null;
 }
 
 interface LinesProps {
-  readonly part: LogPart | undefined;
+  readonly part: LogPayload | undefined;
   readonly name: string;
   /** The search text, in lowercase. */
   readonly wanted: string;
@@ -60,9 +60,9 @@ function Lines({ part, name, wanted, isWrapped }: LinesProps) {
   const { status, note, firstLine, skipped, rows } = part;
   if (status === 'failed' && rows.length === 0)
     return (
-      <Say title={`${name} cannot be read`} severity="unknown">
+      <EmptyState title={`${name} cannot be read`} severity="unknown">
         {note}
-      </Say>
+      </EmptyState>
     );
   const blocks = blocksOf(part, wanted);
   const before = firstLine > 1 ? `${formatCount(firstLine - 1)} lines before` : '';
@@ -89,7 +89,7 @@ const Block = memo(function Block({ text }: { readonly text: string }) {
 });
 
 /** Groups the matching lines into blocks, keyed by the block's position in the file. */
-function blocksOf({ firstLine, rows }: LogPart, wanted: string): readonly (readonly [number: number, text: string])[] {
+function blocksOf({ firstLine, rows }: LogPayload, wanted: string): readonly (readonly [number: number, text: string])[] {
   const blocks = new Map<number, string[]>();
   for (const [index, line] of rows.entries()) {
     if (wanted !== '' && !line.toLowerCase().includes(wanted)) continue;

@@ -1,5 +1,5 @@
 /** Segmented control: a row of buttons of which at most one is selected. */
-interface OneOfProps<Name extends string> {
+interface SegmentedControlProps<Name extends string> {
   /** Accessible label of the button group. */
   readonly label: string;
   readonly names: readonly Name[];
@@ -9,7 +9,7 @@ interface OneOfProps<Name extends string> {
   readonly children?: (name: Name) => string;
 }
 
-export function OneOf<Name extends string>({ label, names, chosen, onChoose, children = String }: OneOfProps<Name>) {
+export function SegmentedControl<Name extends string>({ label, names, chosen, onChoose, children = String }: SegmentedControlProps<Name>) {
   return (
     <span className="seg scroll" role="group" aria-label={label}>
       {names.map((name) => (

@@ -27,7 +27,7 @@ export function Panel({ title, about, side, wide, className = '', children }: Pa
 }
 
 /** Renders name-value pairs as a description list, omitting empty values. */
-export function Facts({ facts }: { readonly facts: readonly (readonly [name: string, value: ReactNode])[] }) {
+export function PropertyList({ facts }: { readonly facts: readonly (readonly [name: string, value: ReactNode])[] }) {
   const known = facts.filter(([, value]) => value != null && value !== '' && value !== false);
   return (
     <dl className="facts">

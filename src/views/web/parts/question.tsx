@@ -4,14 +4,14 @@
  */
 import { type FormEvent, type ReactNode, useEffect, useId, useRef, useState } from 'react';
 import { formatCount } from '../../../base/text/format.js';
-import { messageOfRefusal } from '../live/hooks.js';
-import { type Takes, useBan } from '../shell/account.js';
-import { tellOutcome } from '../shell/page.js';
+import { formatRequestError } from '../live/hooks.js';
+import { type RequiredPermission, usePermissionDenial } from '../shell/account.js';
+import { showActionResult } from '../shell/page.js';
 import { Glyph } from './state.js';
 
-const MOST_NAMES = 10;
+const MAX_NAMES = 10;
 
-interface QuestionProps {
+interface ConfirmDialogProps {
   /** The question to confirm, such as `Kill 31 tasks on prod?` */
   readonly title: string;
   readonly children?: ReactNode;
@@ -20,7 +20,7 @@ interface QuestionProps {
   /** Text that the user must type to confirm an irreversible change. */
   readonly typed?: string;
   /** The permission that the change requires. Defaults to `operate`. */
-  readonly takes?: Takes;
+  readonly takes?: RequiredPermission;
   /** Label of the confirm button, such as `Kill 31 tasks`. */
   readonly action: string;
   readonly isHarmless?: boolean;
@@ -29,7 +29,7 @@ interface QuestionProps {
   readonly onClose: () => void;
 }
 
-export function Question({
+export function ConfirmDialog({
   title,
   children,
   names = [],
@@ -39,22 +39,22 @@ export function Question({
   isHarmless,
   onYes,
   onClose,
-}: QuestionProps) {
+}: ConfirmDialogProps) {
   const dialog = useRef<HTMLDialogElement>(null);
   const heading = useId();
   const [word, setWord] = useState('');
   const [isBusy, setBusy] = useState(false);
-  const [refusal, setRefusal] = useState('');
+  const [errorText, setErrorText] = useState('');
   useEffect(() => dialog.current?.showModal(), []);
-  const ban = useBan(takes);
+  const deniedReason = usePermissionDenial(takes);
   const act = async () => {
     setBusy(true);
-    setRefusal('');
+    setErrorText('');
     try {
-      tellOutcome(await onYes());
+      showActionResult(await onYes());
       dialog.current?.close();
     } catch (error) {
-      setRefusal(messageOfRefusal(error));
+      setErrorText(formatRequestError(error));
       setBusy(false);
     }
   };
@@ -80,10 +80,10 @@ export function Question({
           </label>
         )}
         <div role="alert">
-          {(refusal || ban) !== '' && (
+          {(errorText || deniedReason) !== '' && (
             <p className="err">
               <Glyph severity="bad" />
-              {refusal || ban}
+              {errorText || deniedReason}
             </p>
           )}
         </div>
@@ -94,7 +94,7 @@ export function Question({
           <button
             type="submit"
             className={isHarmless === true ? 'btn main' : 'btn danger'}
-            disabled={isBusy || ban !== '' || (typed !== undefined && word !== typed)}
+            disabled={isBusy || deniedReason !== '' || (typed !== undefined && word !== typed)}
           >
             {isBusy ? 'Working…' : action}
           </button>
@@ -106,10 +106,10 @@ export function Question({
 
 function Names({ names }: { readonly names: readonly string[] }) {
   if (names.length === 0) return null;
-  const more = names.length - MOST_NAMES;
+  const more = names.length - MAX_NAMES;
   return (
     <ul className="names">
-      {names.slice(0, MOST_NAMES).map((name) => (
+      {names.slice(0, MAX_NAMES).map((name) => (
         <li key={name} className="id">
           {name}
         </li>

@@ -3,7 +3,7 @@ import type { ReactNode } from 'react';
 import type { Severity } from '../../facts/rows.js';
 import { Glyph } from './state.js';
 
-interface SayProps {
+interface EmptyStateProps {
   readonly title: string;
   readonly severity?: Severity;
   /** The explanation and the suggested next step. */
@@ -11,7 +11,7 @@ interface SayProps {
   readonly actions?: ReactNode;
 }
 
-export function Say({ title, severity = 'normal', children, actions }: SayProps) {
+export function EmptyState({ title, severity = 'normal', children, actions }: EmptyStateProps) {
   return (
     <div className="frame">
       <div className="say">

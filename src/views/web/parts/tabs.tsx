@@ -1,13 +1,13 @@
 /** Tabbed page section. The selected tab is stored in the URL, and the `[` and `]` keys switch tabs. */
 import type { ReactNode } from 'react';
 import { useKeys } from '../shell/keys.js';
-import { useQuery } from '../shell/router.js';
-import { OneOf } from './one-of.js';
+import { useQueryParam } from '../shell/router.js';
+import { SegmentedControl } from './one-of.js';
 
 /** `tabs` maps each tab's name to its render function. The first tab is the default. */
 export function Tabs({ tabs }: { readonly tabs: Readonly<Record<string, () => ReactNode>> }) {
   const names = Object.keys(tabs);
-  const [chosen, setChosen] = useQuery('tab');
+  const [chosen, setChosen] = useQueryParam('tab');
   const at = Math.max(
     0,
     names.findIndex((name) => name.toLowerCase() === chosen),
@@ -19,7 +19,7 @@ export function Tabs({ tabs }: { readonly tabs: Readonly<Record<string, () => Re
   return (
     <section className="panel" aria-label={name}>
       <div className="filters">
-        <OneOf label="Show" names={names} chosen={name} onChoose={(each) => choose(names.indexOf(each))} />
+        <SegmentedControl label="Show" names={names} chosen={name} onChoose={(each) => choose(names.indexOf(each))} />
       </div>
       {tabs[name]?.()}
     </section>

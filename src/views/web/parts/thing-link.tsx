@@ -1,9 +1,9 @@
 /** Link to an entity's detail page. Renders plain text if that kind of entity has no page. */
 import type { ReactNode } from 'react';
 import type { TableName } from '../protocol.js';
-import { hasPage, Link, thingPath } from '../shell/router.js';
+import { hasPage, Link, detailPath } from '../shell/router.js';
 
-interface ThingLinkProps {
+interface EntityLinkProps {
   readonly table: TableName;
   /** The entity's row key. */
   readonly id: string;
@@ -12,8 +12,8 @@ interface ThingLinkProps {
   readonly children: ReactNode;
 }
 
-export function ThingLink({ table, id, children, ...rest }: ThingLinkProps) {
-  const path = pathOfThing(table, id);
+export function EntityLink({ table, id, children, ...rest }: EntityLinkProps) {
+  const path = entityPath(table, id);
   if (id === '' || !hasPage(path)) return <span {...rest}>{children}</span>;
   return (
     <Link to={path} {...rest}>
@@ -23,8 +23,8 @@ export function ThingLink({ table, id, children, ...rest }: ThingLinkProps) {
 }
 
 /** Returns the path of an entity's page. Task keys are split at the first slash, as task IDs may contain slashes. */
-export function pathOfThing(table: TableName, key: string): string {
-  if (table !== 'tasks') return thingPath(table, key);
+export function entityPath(table: TableName, key: string): string {
+  if (table !== 'tasks') return detailPath(table, key);
   const slash = key.indexOf('/');
-  return thingPath(table, key.slice(0, slash), key.slice(slash + 1));
+  return detailPath(table, key.slice(0, slash), key.slice(slash + 1));
 }

@@ -1,7 +1,7 @@
 /** Expandable list of causes, actionable ones first, whose counts add up to `total`. */
 import type { ReactNode } from 'react';
 import { formatCount } from '../../../base/text/format.js';
-import { Band } from './band.js';
+import { CapacityBar } from './band.js';
 
 export interface Cause {
   /** Stable React key that does not change with the text. */
@@ -12,7 +12,7 @@ export interface Cause {
   readonly more?: ReactNode;
 }
 
-export function Why({ causes, total }: { readonly causes: readonly Cause[]; readonly total: number }) {
+export function CauseList({ causes, total }: { readonly causes: readonly Cause[]; readonly total: number }) {
   return (
     <ol className="why">
       {causes.map(({ id, count, title, about, more }) => (
@@ -20,7 +20,7 @@ export function Why({ causes, total }: { readonly causes: readonly Cause[]; read
           <details>
             <summary>
               <b>{formatCount(count)}</b>
-              <Band
+              <CapacityBar
                 size="thin"
                 total={total}
                 allocated={count}

@@ -27,15 +27,15 @@ export function Account({ className }: { readonly className: string }) {
  * The permission that a change requires. `machines` means level `operate` on an account without role restrictions,
  * because machines belong to no role.
  */
-export type Takes = 'operate' | 'machines' | 'admin';
+export type RequiredPermission = 'operate' | 'machines' | 'admin';
 
 /** Returns why the user lacks a permission. Empty if the user has it, or if only the master can decide. */
-export function useBan(takes: Takes = 'operate'): string {
+export function usePermissionDenial(permission: RequiredPermission = 'operate'): string {
   const session = useSession();
   const who = session?.user ?? 'You';
   if (session?.level === 'view')
-    return `${who} may only look: this takes level ${takes === 'admin' ? takes : 'operate'}`;
-  if (takes === 'machines' && session?.roles !== undefined)
+    return `${who} may only look: this takes level ${permission === 'admin' ? permission : 'operate'}`;
+  if (permission === 'machines' && session?.roles !== undefined)
     return `${who} may change what belongs to ${session.roles.join(', ')} only`;
-  return takes === 'admin' && session?.level === 'operate' ? `${who} may not do this: it takes level admin` : '';
+  return permission === 'admin' && session?.level === 'operate' ? `${who} may not do this: it takes level admin` : '';
 }

@@ -3,7 +3,7 @@
  * fail if a master of another version does not provide the data that it expects.
  */
 import { Component, type ReactNode } from 'react';
-import { Say } from '../parts/say.js';
+import { EmptyState } from '../parts/say.js';
 
 interface BoundaryProps {
   readonly children: ReactNode;
@@ -13,7 +13,7 @@ interface BoundaryState {
   readonly failure: string;
 }
 
-export class Boundary extends Component<BoundaryProps, BoundaryState> {
+export class PageErrorBoundary extends Component<BoundaryProps, BoundaryState> {
   override state: BoundaryState = { failure: '' };
 
   static getDerivedStateFromError(error: unknown): BoundaryState {
@@ -29,9 +29,9 @@ export class Boundary extends Component<BoundaryProps, BoundaryState> {
       </button>
     );
     return (
-      <Say title="This page cannot be shown" severity="bad" actions={again}>
+      <EmptyState title="This page cannot be shown" severity="bad" actions={again}>
         {failure}
-      </Say>
+      </EmptyState>
     );
   }
 }

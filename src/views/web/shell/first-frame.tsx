@@ -3,12 +3,12 @@
  * (tools/web.mjs), and the real shell, which looks the same, replaces it.
  */
 import { Loading } from '../parts/say.js';
-import { Rail } from './rail.js';
+import { NavSidebar } from './rail.js';
 
 export function FirstFrame() {
   return (
     <>
-      <Rail problems={undefined} />
+      <NavSidebar problems={undefined} />
       <header className="top">
         <span className="cluster">mesoctl</span>
       </header>

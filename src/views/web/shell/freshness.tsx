@@ -1,25 +1,25 @@
 /** Shows how fresh the data is and which master provides it. Stale data stays visible and is labelled as stale. */
 import { formatAge } from '../../../base/text/format.js';
-import { useTicking } from '../live/age.js';
-import { masterNow, retry, useIsLost, useIsPageOld } from '../live/hooks.js';
-import { link } from '../live/page-link.js';
+import { useTickingText } from '../live/age.js';
+import { masterNow, retryConnection, useIsConnectionLost, useIsPageOutdated } from '../live/hooks.js';
+import { masterConnection } from '../live/page-link.js';
 import { Glyph } from '../parts/state.js';
-import type { ClusterPart } from '../protocol.js';
+import type { ClusterPayload } from '../protocol.js';
 import { OtherMasters, useOtherMasters } from './other-masters.js';
 
 interface FreshnessProps {
-  readonly cluster: ClusterPart | undefined;
+  readonly cluster: ClusterPayload | undefined;
 }
 
 /** Returns when the data became stale, in Unix seconds on the master's clock. Undefined if it is not stale. */
-function staleSince(cluster: ClusterPart | undefined): number | undefined {
-  if (link.state.kind === 'lost') return masterNow() - (Date.now() - link.state.sinceMs) / 1000;
+function staleSince(cluster: ClusterPayload | undefined): number | undefined {
+  if (masterConnection.state.kind === 'lost') return masterNow() - (Date.now() - masterConnection.state.sinceMs) / 1000;
   return cluster?.connection.kind === 'stale' ? cluster.connection.since : undefined;
 }
 
 export function Freshness({ cluster }: FreshnessProps) {
-  const isLost = useIsLost();
-  const age = useTicking(() => formatAge(masterNow() - (staleSince(cluster) ?? masterNow())));
+  const isLost = useIsConnectionLost();
+  const age = useTickingText(() => formatAge(masterNow() - (staleSince(cluster) ?? masterNow())));
   const kind = isLost ? 'stale' : cluster?.connection.kind;
   if (kind === 'stale') return <span className="fresh stale">{age} old</span>;
   if (kind !== 'live') return <span className="fresh stale">Connecting</span>;
@@ -32,8 +32,8 @@ export function Freshness({ cluster }: FreshnessProps) {
 
 /** Banner that explains why the data is stale and offers a retry. */
 export function StaleBanner({ cluster }: FreshnessProps) {
-  const isLost = useIsLost();
-  const isPageOld = useIsPageOld();
+  const isLost = useIsConnectionLost();
+  const isPageOld = useIsPageOutdated();
   const others = useOtherMasters(cluster);
   const connection = cluster?.connection;
   if (isPageOld && !isLost) return <UpgradeBanner />;
@@ -46,7 +46,7 @@ export function StaleBanner({ cluster }: FreshnessProps) {
         <strong>What you see is old:</strong> {reason}. Running tasks go on, and so does this page when it hears of them
         again. {isLost && <OtherMasters addresses={others} />}
       </span>
-      <button type="button" className="btn" onClick={retry}>
+      <button type="button" className="btn" onClick={retryConnection}>
         Try now
       </button>
     </div>

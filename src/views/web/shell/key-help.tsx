@@ -1,7 +1,7 @@
 /** Dialog that lists the keyboard shortcuts, with an accessibility switch that disables single-key shortcuts. */
 import { useEffect, useRef, useState } from 'react';
 import { ROUTES } from '../routes.js';
-import { areKeysOn, turnKeys } from './keys.js';
+import { areShortcutsEnabled, setShortcutsEnabled } from './keys.js';
 
 const KEYS: readonly (readonly [keys: string, does: string])[] = [
   ['/', 'search'],
@@ -20,7 +20,7 @@ const KEYS: readonly (readonly [keys: string, does: string])[] = [
 
 export function KeyHelp({ onClose }: { readonly onClose: () => void }) {
   const dialog = useRef<HTMLDialogElement>(null);
-  const [isOn, setOn] = useState(areKeysOn);
+  const [isOn, setOn] = useState(areShortcutsEnabled);
   useEffect(() => dialog.current?.showModal(), []);
   const pages = ROUTES.flatMap(({ rail }) => (rail === undefined ? [] : [[`g ${rail.goKey}`, rail.name] as const]));
   return (
@@ -44,7 +44,7 @@ export function KeyHelp({ onClose }: { readonly onClose: () => void }) {
             type="checkbox"
             checked={isOn}
             onChange={() => {
-              turnKeys(!isOn);
+              setShortcutsEnabled(!isOn);
               setOn(!isOn);
             }}
           />{' '}

@@ -24,18 +24,18 @@ export function useKeys(map: KeyMap): void {
   }, []);
 }
 
-export function areKeysOn(): boolean {
+export function areShortcutsEnabled(): boolean {
   return localStorage.getItem(SETTING) !== 'off';
 }
 
-export function turnKeys(isOn: boolean): void {
+export function setShortcutsEnabled(isOn: boolean): void {
   if (isOn) localStorage.removeItem(SETTING);
   else localStorage.setItem(SETTING, 'off');
 }
 
 function handle(event: KeyboardEvent): void {
   if (event.ctrlKey || event.metaKey || event.altKey || event.defaultPrevented) return;
-  if (isTyping(event.target) || document.querySelector('dialog[open]') !== null || !areKeysOn()) return;
+  if (isTyping(event.target) || document.querySelector('dialog[open]') !== null || !areShortcutsEnabled()) return;
   const isSecond = event.timeStamp - prefixAt < PREFIX_MS;
   prefixAt = event.key === PREFIX && !isSecond ? event.timeStamp : Number.NEGATIVE_INFINITY;
   const name = isSecond ? `${PREFIX} ${event.key}` : event.key;

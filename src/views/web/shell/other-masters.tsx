@@ -3,19 +3,19 @@
  * fails over automatically. Otherwise the page may connect only to its own origin, so the user must follow a link.
  */
 import { useRef } from 'react';
-import { useAnswer } from '../live/hooks.js';
-import type { ClusterPart } from '../protocol.js';
+import { useRequest } from '../live/hooks.js';
+import type { ClusterPayload } from '../protocol.js';
 import { useKeys } from './keys.js';
 import { useAddress } from './router.js';
 
 const MEMBERS = { ask: 'mesoctl', call: { type: 'MEMBERS' } } as const;
 
 /** Returns the `host:port` of each other master, from the last member list received. */
-export function useOtherMasters(cluster: ClusterPart | undefined): readonly string[] {
-  const answer = useAnswer(cluster?.connection.kind === 'live' ? MEMBERS : undefined, cluster?.term);
+export function useOtherMasters(cluster: ClusterPayload | undefined): readonly string[] {
+  const response = useRequest(cluster?.connection.kind === 'live' ? MEMBERS : undefined, cluster?.term);
   const known = useRef<readonly string[]>([]);
-  if (answer.state === 'answered')
-    known.current = (answer.value.members?.members ?? []).flatMap(({ api_address }) => api_address ?? []);
+  if (response.state === 'answered')
+    known.current = (response.value.members?.members ?? []).flatMap(({ api_address }) => api_address ?? []);
   return known.current.filter((address) => address !== cluster?.servedBy);
 }
 

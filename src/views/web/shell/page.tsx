@@ -1,6 +1,6 @@
 /** Common page layout: a heading with the status, a lead with cause and next step, actions, and the CLI equivalent. */
 import { type ReactNode, useEffect, useSyncExternalStore } from 'react';
-import { replaceTurning } from '../../../base/text/turning.js';
+import { replaceBidiControls } from '../../../base/text/turning.js';
 import type { Severity } from '../../facts/rows.js';
 import { Glyph } from '../parts/state.js';
 import { PageActions } from './page-actions.js';
@@ -18,9 +18,9 @@ interface PageProps {
   readonly children: ReactNode;
 }
 
-export function Page({ title: words, severity = 'normal', lead, crumbs, actions, command, children }: PageProps) {
-  const title = replaceTurning(words, '');
-  useEffect(() => tell({ title, command }), [title, command]);
+export function Page({ title: rawTitle, severity = 'normal', lead, crumbs, actions, command, children }: PageProps) {
+  const title = replaceBidiControls(rawTitle, '');
+  useEffect(() => updatePageInfo({ title, command }), [title, command]);
   return (
     <>
       <header className="head">
@@ -39,7 +39,7 @@ export function Page({ title: words, severity = 'normal', lead, crumbs, actions,
   );
 }
 
-interface PageFacts {
+interface PageInfo {
   readonly title: string;
   readonly command: string;
   /** Result message of the last action. Cleared after ten seconds. */
@@ -48,25 +48,25 @@ interface PageFacts {
 
 const OUTCOME_MS = 10_000;
 
-let facts: PageFacts = { title: '', command: 'mesoctl top', outcome: '' };
+let pageInfo: PageInfo = { title: '', command: 'mesoctl top', outcome: '' };
 let outcomeTimer = 0;
 const listeners = new Set<() => void>();
 
-function tell(news: Partial<PageFacts>): void {
-  facts = { ...facts, ...news };
+function updatePageInfo(changes: Partial<PageInfo>): void {
+  pageInfo = { ...pageInfo, ...changes };
   for (const listener of listeners) listener();
 }
 
 /** Shows an action's result for ten seconds, such as `killing web.7f3a on node-17`. */
-export function tellOutcome(outcome: string): void {
-  tell({ outcome });
+export function showActionResult(outcome: string): void {
+  updatePageInfo({ outcome });
   clearTimeout(outcomeTimer);
-  outcomeTimer = setTimeout(() => tell({ outcome: '' }), OUTCOME_MS);
+  outcomeTimer = setTimeout(() => updatePageInfo({ outcome: '' }), OUTCOME_MS);
 }
 
 /** Returns the current page's title, CLI command and last action result, for the application shell. */
-export function usePageFacts(): PageFacts {
-  return useSyncExternalStore(subscribe, () => facts);
+export function usePageInfo(): PageInfo {
+  return useSyncExternalStore(subscribe, () => pageInfo);
 }
 
 function subscribe(listener: () => void): () => void {

@@ -1,22 +1,22 @@
 /** Navigation sidebar with problem badges. Phones show four pages in a bottom bar, and all pages in a sheet. */
 import { type ReactNode, useState } from 'react';
 import { formatCounted } from '../../../base/text/format.js';
-import { glyphOf } from '../../facts/glyphs.js';
-import type { ProblemsPart } from '../protocol.js';
-import { type RailEntry, ROUTES } from '../routes.js';
+import { severityGlyph } from '../../facts/glyphs.js';
+import type { ProblemsPayload } from '../protocol.js';
+import { type NavEntry, ROUTES } from '../routes.js';
 import { Logo } from './logo.js';
 import { Link, usePath } from './router.js';
 
-type Entry = (typeof ROUTES)[number] & { readonly rail: RailEntry };
+type Entry = (typeof ROUTES)[number] & { readonly rail: NavEntry };
 
 const ENTRIES = ROUTES.filter((route): route is Entry => route.rail !== undefined);
 
-interface RailProps {
-  readonly problems: ProblemsPart | undefined;
+interface NavSidebarProps {
+  readonly problems: ProblemsPayload | undefined;
 }
 
 /** Renders the navigation. `children` are controls for the sheet on phones, where they do not fit in the top bar. */
-export function Rail({ problems, children }: RailProps & { readonly children?: ReactNode }) {
+export function NavSidebar({ problems, children }: NavSidebarProps & { readonly children?: ReactNode }) {
   const [isOpen, setOpen] = useState(false);
   const close = () => setOpen(false);
   return (
@@ -50,7 +50,7 @@ export function Rail({ problems, children }: RailProps & { readonly children?: R
   );
 }
 
-interface PageLinkProps extends RailProps {
+interface PageLinkProps extends NavSidebarProps {
   readonly entry: Entry;
   readonly onClick: () => void;
 }
@@ -62,23 +62,23 @@ function PageLink({ entry: { path, rail }, problems, onClick }: PageLinkProps) {
     <Link to={path} aria-current={isHere ? 'page' : undefined} onClick={onClick}>
       <Icon lines={rail.icon} />
       <span>{rail.name}</span>
-      <Count entry={rail} problems={problems} />
+      <ProblemBadge entry={rail} problems={problems} />
     </Link>
   );
 }
 
 /** Problem badge. The overview entry shows the total count; other entries show the glyph of their worst problem. */
-function Count({ entry, problems }: { readonly entry: RailEntry } & RailProps) {
+function ProblemBadge({ entry, problems }: { readonly entry: NavEntry } & NavSidebarProps) {
   if (problems === undefined || problems.total === 0) return null;
   const { tables } = entry;
   const own = tables === undefined ? problems.rows : problems.rows.filter(({ table }) => tables.includes(table));
   const worst = own[0];
   if (worst === undefined || (tables === undefined && entry.group !== 0)) return null;
-  const words = formatCounted(tables === undefined ? problems.total : own.length, 'problem');
+  const label = formatCounted(tables === undefined ? problems.total : own.length, 'problem');
   return (
-    <b className={`count ${worst.severity}`} title={words}>
-      <span aria-hidden="true">{tables === undefined ? problems.total : glyphOf(worst.severity)}</span>
-      <span className="sr">{words}</span>
+    <b className={`count ${worst.severity}`} title={label}>
+      <span aria-hidden="true">{tables === undefined ? problems.total : severityGlyph(worst.severity)}</span>
+      <span className="sr">{label}</span>
     </b>
   );
 }

@@ -28,17 +28,17 @@ export function useAddress(): string {
   return useSyncExternalStore(subscribe, () => location.pathname + location.search);
 }
 
-/** Navigates to `to`. `isSame` replaces the current history entry, for state that changes with every keystroke. */
-export function navigate(to: string, isSame = false): void {
+/** Navigates to `to`. `shouldReplace` replaces the current history entry, for state that changes with every keystroke. */
+export function navigate(to: string, shouldReplace = false): void {
   const url = BASE + to;
   if (url === location.pathname + location.search) return;
-  if (isSame) history.replaceState(null, '', url);
+  if (shouldReplace) history.replaceState(null, '', url);
   else history.pushState(null, '', url);
   for (const listener of listeners) listener();
 }
 
 /** Returns a query parameter's value (empty if absent) and its setter. */
-export function useQuery(name: string): readonly [string, (value: string) => void] {
+export function useQueryParam(name: string): readonly [string, (value: string) => void] {
   const value = useSyncExternalStore(subscribe, () => new URLSearchParams(location.search).get(name) ?? '');
   return [value, (next) => navigate(currentPath() + changeQuery({ [name]: next }), true)];
 }
@@ -63,7 +63,7 @@ function queryOf(query: URLSearchParams): string {
 }
 
 /** Builds a detail page path, such as `/agents/S1`. IDs are percent-encoded, as they may contain any character. */
-export function thingPath(kind: string, ...ids: readonly string[]): string {
+export function detailPath(kind: string, ...ids: readonly string[]): string {
   return `/${[kind, ...ids.map(encodeURIComponent)].join('/')}`;
 }
 
@@ -114,7 +114,7 @@ export function hasPage(path: string): boolean {
 }
 
 /** Maps a Mesos UI link to a path here: `#/agents/ID`, `#/frameworks/ID`, `#/agents/ID/frameworks/ID/executors/ID`. */
-export function pathOfOldLink(hash: string): string | undefined {
+export function pathOfMesosUiLink(hash: string): string | undefined {
   const [, kind, id, , framework] = /^#!?\/(\w+)(?:\/([^/?]+)(?:\/(\w+)\/([^/?]+))?)?/.exec(hash) ?? [];
   if (kind === undefined) return undefined;
   const name = kind === 'slaves' ? 'agents' : kind;

@@ -1,8 +1,8 @@
 /** Global search over IDs, hosts and names. `/` focuses it, the arrow keys select a result, and Enter opens it. */
 import { type KeyboardEvent, useId, useRef, useState } from 'react';
-import { usePart } from '../live/hooks.js';
+import { useSubscription } from '../live/hooks.js';
 import { Glyph } from '../parts/state.js';
-import { pathOfThing } from '../parts/thing-link.js';
+import { entityPath } from '../parts/thing-link.js';
 import type { TableName, TableRow } from '../protocol.js';
 import { useKeys } from './keys.js';
 import { Link, navigate } from './router.js';
@@ -14,9 +14,9 @@ const TABLES: readonly { readonly table: TableName; readonly heading: string; re
     { table: 'roles', heading: 'Roles', columns: ['role'] },
     { table: 'tasks', heading: 'Tasks', columns: ['task', 'state', 'framework', 'host'] },
   ];
-const MOST = 5;
+const MAX_RESULTS_PER_TABLE = 5;
 
-interface Found {
+interface SearchResult {
   readonly path: string;
   readonly heading: string;
   readonly row: TableRow;
@@ -28,7 +28,7 @@ export function Search() {
   const list = useId();
   const [word, setWord] = useState('');
   const [at, setAt] = useState(0);
-  const { found, isKnown } = useFound(word.trim());
+  const { found, isKnown } = useSearchResults(word.trim());
   useKeys({ '/': () => input.current?.focus() });
   const leave = () => {
     setWord('');
@@ -102,17 +102,17 @@ export function Search() {
   );
 }
 
-function useFound(word: string): { readonly found: readonly Found[]; readonly isKnown: boolean } {
+function useSearchResults(word: string): { readonly found: readonly SearchResult[]; readonly isKnown: boolean } {
   const filter = `"${word.replaceAll('"', '')}"`;
   const parts = TABLES.map(({ table, columns }) =>
     // The list of tables never changes, nor does the order of hooks.
     // biome-ignore lint/correctness/useHookAtTopLevel: see above
-    usePart(word === '' ? undefined : { part: 'table', table, columns, filter, from: 0, count: MOST }),
+    useSubscription(word === '' ? undefined : { part: 'table', table, columns, filter, from: 0, count: MAX_RESULTS_PER_TABLE }),
   );
   const found = parts.flatMap((part, index) => {
     const { table, heading, columns } = TABLES[index] ?? { table: 'tasks', heading: '', columns: [] };
     return (part?.rows ?? []).map((row) => ({
-      path: pathOfThing(table, row.key),
+      path: entityPath(table, row.key),
       heading,
       row,
       texts: columns.map((column) => String(row.cells[column] ?? '')),

@@ -3,51 +3,51 @@
  */
 import { useEffect, useRef, useState, useSyncExternalStore } from 'react';
 import { formatCounted } from '../../../base/text/format.js';
-import { turnPause, useIsPaused, usePart } from '../live/hooks.js';
-import { currentDoor, watchSession } from '../live/session.js';
+import { setPaused, useIsPaused, useSubscription } from '../live/hooks.js';
+import { currentAccessState, watchSession } from '../live/session.js';
 import { PAGES } from '../pages.js';
-import { Textures } from '../parts/band.js';
-import { CopyButton, copy } from '../parts/copy.js';
-import { Say } from '../parts/say.js';
-import type { ClusterPart, ProblemsPart } from '../protocol.js';
+import { BarFillPatterns } from '../parts/band.js';
+import { CopyButton, copyToClipboard } from '../parts/copy.js';
+import { EmptyState } from '../parts/say.js';
+import type { ClusterPayload, ProblemsPayload } from '../protocol.js';
 import { ROUTES } from '../routes.js';
 import { Account } from './account.js';
-import { Boundary } from './boundary.js';
+import { PageErrorBoundary } from './boundary.js';
 import { Freshness, StaleBanner } from './freshness.js';
 import { KeyHelp } from './key-help.js';
 import { useKeys } from './keys.js';
-import { Page, tellOutcome, usePageFacts } from './page.js';
+import { Page, showActionResult, usePageInfo } from './page.js';
 import { goToActions } from './page-actions.js';
-import { Rail } from './rail.js';
+import { NavSidebar } from './rail.js';
 import { Link, matchPath, navigate, usePath } from './router.js';
 import { Search } from './search.js';
 import { SignIn } from './sign-in.js';
 import { ThemeSwitch } from './theme.js';
 
 /** Number of problems fetched for the sidebar badges. */
-const COUNTED = 100;
+const MAX_BADGE_PROBLEMS = 100;
 /** Minimum interval between screen reader announcements of the problem count. */
-const TOLD_EACH_MS = 10_000;
+const ANNOUNCE_INTERVAL_MS = 10_000;
 
 export function Shell() {
-  const door = useSyncExternalStore(watchSession, currentDoor);
-  return door.kind === 'open' ? <OpenShell /> : <SignIn door={door} />;
+  const accessState = useSyncExternalStore(watchSession, currentAccessState);
+  return accessState.kind === 'open' ? <OpenShell /> : <SignIn door={accessState} />;
 }
 
 function OpenShell() {
-  const cluster = usePart({ part: 'cluster' });
-  const problems = usePart({ part: 'problems', count: COUNTED });
+  const cluster = useSubscription({ part: 'cluster' });
+  const problems = useSubscription({ part: 'problems', count: MAX_BADGE_PROBLEMS });
   const [isHelpOpen, setHelpOpen] = useState(false);
   const isPaused = useIsPaused();
-  const { command, outcome } = usePageFacts();
+  const { command, outcome } = usePageInfo();
   useTitle(cluster, problems);
   useKeys({
     '?': () => setHelpOpen(true),
-    p: () => turnPause(!isPaused),
+    p: () => setPaused(!isPaused),
     y: () =>
-      void copy(command).then(
-        () => tellOutcome('copied the command'),
-        (error: Error) => tellOutcome(error.message),
+      void copyToClipboard(command).then(
+        () => showActionResult('copied the command'),
+        (error: Error) => showActionResult(error.message),
       ),
     '.': goToActions,
     Escape: () => document.activeElement instanceof HTMLElement && document.activeElement.blur(),
@@ -60,13 +60,13 @@ function OpenShell() {
       <a className="skip" href="#main">
         Skip to content
       </a>
-      <Textures />
-      <Rail problems={problems}>
-        <button type="button" className="close" aria-pressed={isPaused} onClick={() => turnPause(!isPaused)}>
+      <BarFillPatterns />
+      <NavSidebar problems={problems}>
+        <button type="button" className="close" aria-pressed={isPaused} onClick={() => setPaused(!isPaused)}>
           {isPaused ? 'Go on with updates' : 'Pause all updates'}
         </button>
         <Account className="close" />
-      </Rail>
+      </NavSidebar>
       <header className="top">
         <span className="cluster">{cluster?.name || 'mesoctl'}</span>
         {cluster !== undefined && cluster.sight !== '' && (
@@ -82,7 +82,7 @@ function OpenShell() {
             className="tool"
             aria-pressed={isPaused}
             title="Hold all updates (p)"
-            onClick={() => turnPause(!isPaused)}
+            onClick={() => setPaused(!isPaused)}
           >
             {isPaused ? 'Paused' : 'Pause'}
           </button>
@@ -111,7 +111,7 @@ function OpenShell() {
       <p className="outcome" role="status">
         {outcome}
       </p>
-      <ProblemNews problems={problems} />
+      <ProblemAnnouncer problems={problems} />
       {isHelpOpen && <KeyHelp onClose={() => setHelpOpen(false)} />}
     </>
   );
@@ -132,22 +132,22 @@ function CurrentPage() {
     if (params === undefined) continue;
     const Body = PAGES[pattern];
     return (
-      <Boundary key={path}>
+      <PageErrorBoundary key={path}>
         <Body params={params} />
-      </Boundary>
+      </PageErrorBoundary>
     );
   }
   return (
     <Page title="There is no such page" command="mesoctl top">
-      <Say title="This address leads nowhere" actions={<Link to="/">To the overview</Link>}>
+      <EmptyState title="This address leads nowhere" actions={<Link to="/">To the overview</Link>}>
         <code>{path}</code>
-      </Say>
+      </EmptyState>
     </Page>
   );
 }
 
-function useTitle(cluster: ClusterPart | undefined, problems: ProblemsPart | undefined): void {
-  const { title } = usePageFacts();
+function useTitle(cluster: ClusterPayload | undefined, problems: ProblemsPayload | undefined): void {
+  const { title } = usePageInfo();
   const count = problems?.total ?? 0;
   const name = cluster?.name ?? '';
   useEffect(() => {
@@ -157,22 +157,22 @@ function useTitle(cluster: ClusterPart | undefined, problems: ProblemsPart | und
 }
 
 /** Announces changes of the problem count to screen readers, through a throttled ARIA live region. */
-function ProblemNews({ problems }: { readonly problems: ProblemsPart | undefined }) {
-  const [told, setTold] = useState('');
-  const toldAt = useRef(Number.NEGATIVE_INFINITY);
-  const news = problems === undefined ? '' : formatCounted(problems.total, 'problem');
+function ProblemAnnouncer({ problems }: { readonly problems: ProblemsPayload | undefined }) {
+  const [announced, setAnnounced] = useState('');
+  const announcedAt = useRef(Number.NEGATIVE_INFINITY);
+  const message = problems === undefined ? '' : formatCounted(problems.total, 'problem');
   useEffect(() => {
-    if (news === told) return;
-    const tell = () => {
-      toldAt.current = performance.now();
-      setTold(news);
+    if (message === announced) return;
+    const announce = () => {
+      announcedAt.current = performance.now();
+      setAnnounced(message);
     };
-    const timer = setTimeout(tell, toldAt.current + TOLD_EACH_MS - performance.now());
+    const timer = setTimeout(announce, announcedAt.current + ANNOUNCE_INTERVAL_MS - performance.now());
     return () => clearTimeout(timer);
-  }, [news, told]);
+  }, [message, announced]);
   return (
     <div className="sr" aria-live="polite">
-      {told}
+      {announced}
     </div>
   );
 }

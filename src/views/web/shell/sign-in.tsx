@@ -1,12 +1,12 @@
 /** Sign-in page, which replaces the UI until the user authenticates. The URL is kept, so the requested page follows. */
 import { type FormEvent, useEffect, useRef, useState } from 'react';
-import { type Door, signIn, signOut } from '../live/session.js';
+import { type UiAccessState, signIn, signOut } from '../live/session.js';
 import { Glyph } from '../parts/state.js';
 import { Logo } from './logo.js';
 
-type ClosedDoor = Exclude<Door, { readonly kind: 'open' }>;
+type BlockedAccess = Exclude<UiAccessState, { readonly kind: 'open' }>;
 
-export function SignIn({ door }: { readonly door: ClosedDoor }) {
+export function SignIn({ door }: { readonly door: BlockedAccess }) {
   useEffect(() => {
     document.title = `Sign in · ${location.host} · mesoctl`;
   }, []);

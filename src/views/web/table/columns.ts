@@ -1,9 +1,9 @@
 /** Table column definitions, and renderers for the cells that the master formats. */
 import { createElement, type ReactNode } from 'react';
-import { Age, Left } from '../live/age.js';
+import { Age, TimeRemaining } from '../live/age.js';
 import { withUnit } from '../parts/amount.js';
 import type { TableRow } from '../protocol.js';
-import { inTable } from './foreign-text.js';
+import { sanitizeTableText } from './foreign-text.js';
 
 export interface GridColumn<R> {
   readonly heading: string;
@@ -41,11 +41,11 @@ export function fieldColumn(
 export function cellText({ cells }: TableRow, field: string): ReactNode {
   const cell = cells[field];
   if (cell === undefined || cell === '-') return '';
-  return typeof cell === 'number' ? createElement(Age, { at: cell }) : withUnit(inTable(cell));
+  return typeof cell === 'number' ? createElement(Age, { at: cell }) : withUnit(sanitizeTableText(cell));
 }
 
 /** Like `cellText`, but renders a timestamp as the remaining time. */
-export function leftText(row: TableRow, field: string): ReactNode {
+export function timeRemainingCell(row: TableRow, field: string): ReactNode {
   const cell = row.cells[field];
-  return typeof cell === 'number' ? createElement(Left, { at: cell }) : cellText(row, field);
+  return typeof cell === 'number' ? createElement(TimeRemaining, { at: cell }) : cellText(row, field);
 }

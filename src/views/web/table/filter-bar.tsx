@@ -1,13 +1,13 @@
 /** Filter controls of a table: preset buttons, and an input with the CLI's filter syntax that the `f` key focuses. */
 import { type ReactNode, useId, useRef } from 'react';
 import { formatCount } from '../../../base/text/format.js';
-import { useAnswer } from '../live/hooks.js';
-import { Find } from '../parts/find.js';
+import { useRequest } from '../live/hooks.js';
+import { SearchInput } from '../parts/find.js';
 import { Glyph } from '../parts/state.js';
 import type { Severity, TableName } from '../protocol.js';
 import { useKeys } from '../shell/keys.js';
 
-export interface Choice {
+export interface FilterPreset {
   readonly name: string;
   readonly severity?: Severity;
   readonly count?: number | undefined;
@@ -21,7 +21,7 @@ interface FilterBarProps {
   readonly error: string;
   /** Example filters for the input's placeholder, such as `cpu>2, age<5m`. */
   readonly example?: string;
-  readonly choices: readonly Choice[];
+  readonly choices: readonly FilterPreset[];
   readonly onChange: (filter: string) => void;
   readonly children?: ReactNode;
 }
@@ -37,7 +37,7 @@ export function FilterBar({
 }: FilterBarProps) {
   const input = useRef<HTMLInputElement>(null);
   const hint = useId();
-  const fields = useAnswer({ ask: 'fields', table });
+  const fields = useRequest({ ask: 'fields', table });
   useKeys({ f: () => input.current?.focus() });
   const examples = fields.state === 'answered' ? fields.value.map(({ key }) => `${key}=`) : [];
   return (
@@ -59,7 +59,7 @@ export function FilterBar({
         </span>
       </div>
       <div className="filters">
-        <Find
+        <SearchInput
           ref={input}
           aria-label="Filter"
           aria-describedby={hint}

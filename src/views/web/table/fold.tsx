@@ -3,12 +3,12 @@ import { createContext, use } from 'react';
 import type { TableRow } from '../protocol.js';
 
 /** React context that provides the function to expand or collapse a row group by its key. */
-export const TurnFold = createContext<(key: string) => void>(() => undefined);
+export const ToggleRowGroupContext = createContext<(key: string) => void>(() => undefined);
 
-export function Fold({ row: { cells, key }, isOpen }: { readonly row: TableRow; readonly isOpen: boolean }) {
-  const turn = use(TurnFold);
+export function RowGroupToggle({ row: { cells, key }, isOpen }: { readonly row: TableRow; readonly isOpen: boolean }) {
+  const toggle = use(ToggleRowGroupContext);
   return (
-    <button type="button" className="fold" aria-expanded={isOpen} onClick={() => turn(key)}>
+    <button type="button" className="fold" aria-expanded={isOpen} onClick={() => toggle(key)}>
       {cells.task}
     </button>
   );

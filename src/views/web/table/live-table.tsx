@@ -14,31 +14,31 @@ import {
   useState,
 } from 'react';
 import { formatCount } from '../../../base/text/format.js';
-import { usePart } from '../live/hooks.js';
+import { useSubscription } from '../live/hooks.js';
 import { Loading } from '../parts/say.js';
-import type { TableName, TablePart, TableRow } from '../protocol.js';
+import type { TableName, TablePayload, TableRow } from '../protocol.js';
 import { useKeys } from '../shell/keys.js';
-import { useQuery } from '../shell/router.js';
+import { useQueryParam } from '../shell/router.js';
 import type { LiveColumn } from './columns.js';
-import { TurnFold } from './fold.js';
+import { ToggleRowGroupContext } from './fold.js';
 import { Cells, HeadCell } from './grid.js';
-import type { Marks } from './marks.js';
-import { PAGE_ROWS, PageLinks, type PlainList, usePageStart, usePlainList } from './plain-list.js';
-import { useHold } from './use-hold.js';
-import { useKeptRow } from './use-kept-row.js';
+import type { MarkedRows } from './marks.js';
+import { PAGE_ROWS, PageLinks, type Pagination, useFocusOnPageChange, usePagination } from './plain-list.js';
+import { useShouldFreezeRows } from './use-hold.js';
+import { useRetainedFocusRow } from './use-kept-row.js';
 import { useSelectedRows } from './use-selected-rows.js';
-import { useSteadyWidths } from './use-steady-widths.js';
-import { FIRST_WINDOW, useWindow } from './use-window.js';
-import { rowsOf, upperEdge, WindowedBody } from './windowed-body.js';
+import { useStableColumnWidths } from './use-steady-widths.js';
+import { INITIAL_ROW_WINDOW, useRowWindow } from './use-window.js';
+import { rowElements, stickyHeaderHeight, WindowedBody } from './windowed-body.js';
 
 export interface TableView {
   /** The table data. Undefined until the first update arrives. */
-  readonly part: TablePart | undefined;
+  readonly part: TablePayload | undefined;
   readonly table: RefObject<HTMLTableElement | null>;
   readonly rowHeight: number;
   readonly columns: readonly LiveColumn[];
   readonly turnFold: (key: string) => void;
-  readonly plain: PlainList;
+  readonly plain: Pagination;
   /** Shows the changes that were withheld while the list was frozen. */
   showNews(): void;
 }
@@ -57,13 +57,13 @@ export interface TableViewOptions {
 /** Subscribes to the visible range of a table. Pass the result to `LiveTable`; the page can also read its counts. */
 export function useTable({ table, columns, facts = [], filter = '', isFolded = false }: TableViewOptions): TableView {
   const element = useRef<HTMLTableElement>(null);
-  const [shown, setShown] = useState(FIRST_WINDOW);
-  const [sort] = useQuery('sort');
-  const isHeld = useHold(element);
+  const [shown, setShown] = useState(INITIAL_ROW_WINDOW);
+  const [sort] = useQueryParam('sort');
+  const isHeld = useShouldFreezeRows(element);
   const [openFolds, setOpenFolds] = useState<readonly string[]>([]);
-  const plain = usePlainList();
-  const [isLettingIn, setLettingIn] = useState(false);
-  const part = usePart({
+  const plain = usePagination();
+  const [isReleasing, setReleasing] = useState(false);
+  const part = useSubscription({
     part: 'table',
     table,
     from: plain.isOn ? plain.from : shown.from,
@@ -73,24 +73,24 @@ export function useTable({ table, columns, facts = [], filter = '', isFolded = f
     columns: columns.flatMap(({ field }) => field ?? []),
     facts,
     openFolds: isFolded ? openFolds : undefined,
-    hold: (isHeld || plain.isOn) && !isLettingIn,
+    hold: (isHeld || plain.isOn) && !isReleasing,
   });
-  useWindow(element, part?.from ?? 0, plain.isOn ? undefined : part?.size, setShown);
+  useRowWindow(element, part?.from ?? 0, plain.isOn ? undefined : part?.size, setShown);
   useEffect(() => {
-    if (part?.held === 0) setLettingIn(false);
+    if (part?.held === 0) setReleasing(false);
   }, [part]);
   const turnFold = useCallback(
     (key: string) =>
       setOpenFolds((open) =>
-        open.includes(key) ? open.filter((each) => each !== key) : [...open, key].slice(-MOST_OPEN),
+        open.includes(key) ? open.filter((each) => each !== key) : [...open, key].slice(-MAX_EXPANDED_GROUPS),
       ),
     [],
   );
-  const showNews = () => setLettingIn(true);
+  const showNews = () => setReleasing(true);
   return { part, table: element, rowHeight: shown.rowHeight, columns, turnFold, plain, showNews };
 }
 
-const MOST_OPEN = 20;
+const MAX_EXPANDED_GROUPS = 20;
 
 interface LiveTableProps {
   readonly view: TableView;
@@ -98,15 +98,15 @@ interface LiveTableProps {
   /** Content shown if there are no rows. It should give the reason and a next step. */
   readonly empty: ReactNode;
   /** If set, rows get checkboxes for bulk actions. */
-  readonly marks?: Marks | undefined;
+  readonly marks?: MarkedRows | undefined;
 }
 
 export function LiveTable({ view, caption, empty, marks }: LiveTableProps) {
   const { part, table, rowHeight, columns, turnFold, plain } = view;
   useRowKeys(table, marks);
-  useSteadyWidths(table);
-  usePageStart(table, plain);
-  const kept = useKeptRow(table, part);
+  useStableColumnWidths(table);
+  useFocusOnPageChange(table, plain);
+  const kept = useRetainedFocusRow(table, part);
   const rows = useSelectedRows(table, part?.rows ?? []);
   if (part === undefined) return <Loading lines={12} />;
   if (part.size === 0) return empty;
@@ -127,7 +127,7 @@ export function LiveTable({ view, caption, empty, marks }: LiveTableProps) {
             ))}
           </tr>
         </thead>
-        <TurnFold value={turnFold}>
+        <ToggleRowGroupContext value={turnFold}>
           <WindowedBody
             from={from}
             size={size}
@@ -137,7 +137,7 @@ export function LiveTable({ view, caption, empty, marks }: LiveTableProps) {
             rows={rows.map((row, index) => draw(row, from + index))}
             kept={kept && { index: kept.index, row: draw(kept.row, kept.index) }}
           />
-        </TurnFold>
+        </ToggleRowGroupContext>
       </table>
       {plain.isOn && <PageLinks part={part} label={`${caption}, more pages`} />}
     </div>
@@ -150,13 +150,13 @@ interface RowProps {
   readonly row: TableRow;
   readonly index: number;
   readonly columns: readonly LiveColumn[];
-  readonly marks: Marks | undefined;
+  readonly marks: MarkedRows | undefined;
   readonly isKept: boolean;
 }
 
 const Row = memo(function Row({ row, index, columns, marks, isKept }: RowProps) {
   const element = useRef<HTMLTableRowElement>(null);
-  useTint(element, `${row.severity} ${row.cells.state}`);
+  useChangeHighlight(element, `${row.severity} ${row.cells.state}`);
   const isMarked = marks?.has(row) ?? false;
   // Memoize the cells, so that they are not re-rendered if only the row's index changed.
   const cells = useMemo(() => <Cells columns={columns} row={row} />, [columns, row]);
@@ -192,7 +192,7 @@ function openRow({ key, target, currentTarget }: KeyboardEvent<HTMLTableRowEleme
 }
 
 /** Briefly highlights a row when its state changes. Numbers change too often to be highlighted. */
-function useTint(element: RefObject<HTMLTableRowElement | null>, state: string): void {
+function useChangeHighlight(element: RefObject<HTMLTableRowElement | null>, state: string): void {
   const before = useRef(state);
   useEffect(() => {
     if (before.current === state) return;
@@ -204,15 +204,15 @@ function useTint(element: RefObject<HTMLTableRowElement | null>, state: string):
   }, [element, state]);
 }
 
-function SortableHead({ column, order }: { readonly column: LiveColumn; readonly order: TablePart['order'] }) {
-  const [sort, setSort] = useQuery('sort');
+function SortableHead({ column, order }: { readonly column: LiveColumn; readonly order: TablePayload['order'] }) {
+  const [sort, setSort] = useQueryParam('sort');
   const { field, heading } = column;
   if (field === undefined) return <HeadCell column={column} />;
   const isSorted = sort !== '' && order.column === field;
   const isLargestFirst = column.style?.includes('num') === true;
   // Clicks cycle through one direction, the reverse, and the default order (problems first).
-  const ways = isLargestFirst ? [`-${field}`, field, ''] : [field, `-${field}`, ''];
-  const next = ways[(ways.indexOf(sort) + 1) % ways.length] ?? '';
+  const cycle = isLargestFirst ? [`-${field}`, field, ''] : [field, `-${field}`, ''];
+  const next = cycle[(cycle.indexOf(sort) + 1) % cycle.length] ?? '';
   const direction = order.descending ? 'descending' : 'ascending';
   return (
     <HeadCell column={column} sort={isSorted ? direction : undefined}>
@@ -224,15 +224,15 @@ function SortableHead({ column, order }: { readonly column: LiveColumn; readonly
   );
 }
 
-function useRowKeys(table: RefObject<HTMLTableElement | null>, marks: Marks | undefined): void {
+function useRowKeys(table: RefObject<HTMLTableElement | null>, marks: MarkedRows | undefined): void {
   const current = () => {
     const row = document.activeElement?.closest<HTMLTableRowElement>('tr[data-key]') ?? undefined;
     return row !== undefined && table.current?.contains(row) === true ? row : undefined;
   };
   const go = (step: number) => {
-    const rows = rowsOf(table.current);
+    const rows = rowElements(table.current);
     const row = current();
-    const first = rows.findIndex((each) => each.getBoundingClientRect().top >= upperEdge());
+    const first = rows.findIndex((each) => each.getBoundingClientRect().top >= stickyHeaderHeight());
     const at = row === undefined ? -1 : rows.indexOf(row);
     const next = at < 0 ? first : at + step;
     rows[Math.max(0, Math.min(rows.length - 1, next))]?.focus();
@@ -245,11 +245,11 @@ function useRowKeys(table: RefObject<HTMLTableElement | null>, marks: Marks | un
 }
 
 /** Shows the row count, such as `40 of 2,290 tasks, problems first`. `noun` must be plural. */
-export function ShownCount({ view, noun }: { readonly view: TableView; readonly noun: string }) {
+export function RowCount({ view, noun }: { readonly view: TableView; readonly noun: string }) {
   const { part, plain, showNews } = view;
   if (part === undefined) return null;
   const { size, fitting, total, held, order } = part;
-  const isUsual = order.column === 'problem';
+  const isDefaultOrder = order.column === 'problem';
   return (
     <span className="shown">
       {held > 0 && `${formatCount(held)} changes wait while you read. `}
@@ -260,8 +260,8 @@ export function ShownCount({ view, noun }: { readonly view: TableView; readonly 
       )}
       {fitting === total ? formatCount(total) : `${formatCount(fitting)} of ${formatCount(total)}`}{' '}
       {total === 1 ? noun.replace(/s$/, '') : noun}
-      {isUsual && ', problems first'}
-      {(plain.isOn || size > FIRST_WINDOW.count) && (
+      {isDefaultOrder && ', problems first'}
+      {(plain.isOn || size > INITIAL_ROW_WINDOW.count) && (
         <button type="button" className="tool" aria-pressed={plain.isOn} onClick={() => plain.turn(!plain.isOn)}>
           Plain list
         </button>

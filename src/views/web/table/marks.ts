@@ -1,10 +1,10 @@
 /** Row selection for bulk actions. Marks survive scrolling, and marking a group marks all of its current members. */
 import { useMemo, useState } from 'react';
-import { ask, messageOfRefusal } from '../live/hooks.js';
+import { sendRequest, formatRequestError } from '../live/hooks.js';
 import type { TableRow } from '../protocol.js';
-import { tellOutcome } from '../shell/page.js';
+import { showActionResult } from '../shell/page.js';
 
-export interface Marks {
+export interface MarkedRows {
   readonly rows: ReadonlyMap<string, TableRow>;
   has(row: TableRow): boolean;
   toggle(row: TableRow): void;
@@ -14,7 +14,7 @@ export interface Marks {
 type Members = ReadonlyMap<string, readonly string[]>;
 
 /** Returns the set of marked rows. `filter` is the table's filter, which is needed to resolve a group's members. */
-export function useMarks(filter: string): Marks {
+export function useMarkedRows(filter: string): MarkedRows {
   const [rows, setRows] = useState<ReadonlyMap<string, TableRow>>(new Map());
   /** Member keys of the groups that were marked, by group key. */
   const [members, setMembers] = useState<Members>(new Map());
@@ -23,7 +23,7 @@ export function useMarks(filter: string): Marks {
       row.fold === undefined ? rows.has(row.key) : members.get(row.key)?.some((key) => rows.has(key)) === true;
     const toggleFold = async (row: TableRow) => {
       const isMarked = has(row);
-      const found = await ask({ ask: 'members', fold: row.key, filter });
+      const found = await sendRequest({ ask: 'members', fold: row.key, filter });
       setMembers((before) =>
         new Map(before).set(
           row.key,
@@ -36,7 +36,7 @@ export function useMarks(filter: string): Marks {
       rows,
       has,
       toggle: (row) => {
-        if (row.fold !== undefined) toggleFold(row).catch((error: unknown) => tellOutcome(messageOfRefusal(error)));
+        if (row.fold !== undefined) toggleFold(row).catch((error: unknown) => showActionResult(formatRequestError(error)));
         else setRows((before) => changed(before, [row], !before.has(row.key)));
       },
       clear: () => setRows(new Map()),

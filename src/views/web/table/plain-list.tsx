@@ -5,22 +5,22 @@
  */
 import { type RefObject, useEffect, useRef, useState } from 'react';
 import { formatCount } from '../../../base/text/format.js';
-import type { TablePart } from '../protocol.js';
-import { changeQuery, currentPath, Link, useQuery } from '../shell/router.js';
+import type { TablePayload } from '../protocol.js';
+import { changeQuery, currentPath, Link, useQueryParam } from '../shell/router.js';
 
 export const PAGE_ROWS = 200;
 const SETTING = 'lists';
 const PLAIN = 'plain';
 
-export interface PlainList {
+export interface Pagination {
   readonly isOn: boolean;
   /** Index of the current page's first row. */
   readonly from: number;
   turn(isOn: boolean): void;
 }
 
-export function usePlainList(): PlainList {
-  const [page, setPage] = useQuery('page');
+export function usePagination(): Pagination {
+  const [page, setPage] = useQueryParam('page');
   const [isChosen, setChosen] = useState(() => localStorage.getItem(SETTING) === PLAIN);
   return {
     isOn: isChosen || page !== '',
@@ -35,7 +35,7 @@ export function usePlainList(): PlainList {
 }
 
 /** Focuses the table when the page number changes, so that reading starts at the top. */
-export function usePageStart(table: RefObject<HTMLTableElement | null>, { from }: PlainList): void {
+export function useFocusOnPageChange(table: RefObject<HTMLTableElement | null>, { from }: Pagination): void {
   const before = useRef(from);
   useEffect(() => {
     if (before.current === from) return;
@@ -45,7 +45,7 @@ export function usePageStart(table: RefObject<HTMLTableElement | null>, { from }
 }
 
 /** Links to the previous and next page, shown above and below the table. */
-export function PageLinks({ part: { from, rows, size }, label }: { readonly part: TablePart; readonly label: string }) {
+export function PageLinks({ part: { from, rows, size }, label }: { readonly part: TablePayload; readonly label: string }) {
   const last = Math.ceil(size / PAGE_ROWS);
   if (last < 2) return null;
   const page = Math.ceil((from + rows.length) / PAGE_ROWS);

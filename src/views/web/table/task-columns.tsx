@@ -1,22 +1,22 @@
-/** Task columns shared by all pages that list tasks. Rows must include the fields in `TASK_FACTS`. */
-import { ThingLink } from '../parts/thing-link.js';
+/** Task columns shared by all pages that list tasks. Rows must include the fields in `TASK_JSON_FIELDS`. */
+import { EntityLink } from '../parts/thing-link.js';
 import type { TableRow } from '../protocol.js';
 import { cellText, fieldColumn } from './columns.js';
-import { Fold } from './fold.js';
+import { RowGroupToggle } from './fold.js';
 import { STATE_COLUMN } from './thing-columns.js';
 
-export const TASK_FACTS = ['agent_id', 'message'];
+export const TASK_JSON_FIELDS = ['agent_id', 'message'];
 
 export const TASK_COLUMNS = {
   task: fieldColumn('task', 'Task', 'a', {
     style: 'name',
     cell: (row) =>
       row.fold === undefined ? (
-        <ThingLink table="tasks" id={row.key} className="id">
+        <EntityLink table="tasks" id={row.key} className="id">
           {cellText(row, 'task')}
-        </ThingLink>
+        </EntityLink>
       ) : (
-        <Fold row={row} isOpen={row.fold.isOpen} />
+        <RowGroupToggle row={row} isOpen={row.fold.isOpen} />
       ),
   }),
   state: STATE_COLUMN,
@@ -28,9 +28,9 @@ export const TASK_COLUMNS = {
   agent: fieldColumn('host', 'Agent', 'x', {
     style: 'lo name',
     cell: (row) => (
-      <ThingLink table="agents" id={String(row.facts.agent_id ?? '')}>
+      <EntityLink table="agents" id={String(row.facts.agent_id ?? '')}>
         {cellText(row, 'host')}
-      </ThingLink>
+      </EntityLink>
     ),
   }),
   since: fieldColumn('since', 'Since', 'd', { style: 'num' }),

@@ -2,7 +2,7 @@
 import { type RefObject, useEffect, useState } from 'react';
 import { watchFocus } from './watch-focus.js';
 
-export function useHold(table: RefObject<HTMLTableElement | null>): boolean {
+export function useShouldFreezeRows(table: RefObject<HTMLTableElement | null>): boolean {
   const [isPointed, setPointed] = useState(false);
   const [isSelected, setSelected] = useState(false);
   const [isFocused, setFocused] = useState(false);

@@ -2,21 +2,21 @@
  * Keeps the focused row in the DOM after it leaves the rendered range, so keyboard users do not lose their position.
  */
 import { type RefObject, useEffect, useRef, useState } from 'react';
-import type { TablePart, TableRow } from '../protocol.js';
+import type { TablePayload, TableRow } from '../protocol.js';
 import { watchFocus } from './watch-focus.js';
 
-export interface KeptRow {
+export interface RetainedRow {
   readonly row: TableRow;
   readonly index: number;
 }
 
 /** Returns the focused row if it is no longer among the loaded rows, and otherwise undefined. */
-export function useKeptRow(
+export function useRetainedFocusRow(
   table: RefObject<HTMLTableElement | null>,
-  part: TablePart | undefined,
-): KeptRow | undefined {
+  part: TablePayload | undefined,
+): RetainedRow | undefined {
   const [key, setKey] = useState<string>();
-  const last = useRef<KeptRow>(undefined);
+  const last = useRef<RetainedRow>(undefined);
   useEffect(() => {
     return watchFocus((focused) => {
       const row = focused?.closest<HTMLElement>('tr[data-key]');

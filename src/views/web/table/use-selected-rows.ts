@@ -1,7 +1,7 @@
 /** Freezes rows that contain selected text, because browsers drop a selection when its text changes. */
 import { type RefObject, useEffect, useRef, useState } from 'react';
 import type { TableRow } from '../protocol.js';
-import { rowsOf } from './windowed-body.js';
+import { rowElements } from './windowed-body.js';
 
 /** Returns `rows`, with the previously rendered version of each row that contains selected text. */
 export function useSelectedRows(
@@ -11,14 +11,14 @@ export function useSelectedRows(
   const [selected, setSelected] = useState<readonly string[]>([]);
   const drawn = useRef(rows);
   useEffect(() => {
-    const look = () => {
+    const onSelectionChange = () => {
       const selection = getSelection();
-      const within = selection?.isCollapsed === false ? rowsOf(table.current) : [];
+      const within = selection?.isCollapsed === false ? rowElements(table.current) : [];
       const keys = within.filter((row) => selection?.containsNode(row, true)).map(({ dataset }) => dataset.key ?? '');
       setSelected((before) => (keys.join('\n') === before.join('\n') ? before : keys));
     };
-    document.addEventListener('selectionchange', look);
-    return () => document.removeEventListener('selectionchange', look);
+    document.addEventListener('selectionchange', onSelectionChange);
+    return () => document.removeEventListener('selectionchange', onSelectionChange);
   }, [table]);
   const shown =
     selected.length === 0

@@ -28,8 +28,8 @@ export class WindowedBody extends Component<WindowedBodyProps> {
   private readonly body = createRef<HTMLTableSectionElement>();
 
   override getSnapshotBeforeUpdate(): Anchor | null {
-    const edge = upperEdge();
-    const rows = rowsOf(this.body.current);
+    const edge = stickyHeaderHeight();
+    const rows = rowElements(this.body.current);
     const first = rows[0];
     if (first === undefined) return null;
     if (this.props.from === 0 && first.getBoundingClientRect().top >= edge) return null;
@@ -40,7 +40,7 @@ export class WindowedBody extends Component<WindowedBodyProps> {
 
   override componentDidUpdate(_props: WindowedBodyProps, _state: unknown, anchor: Anchor | null): void {
     if (anchor === null) return;
-    const row = rowsOf(this.body.current).find(({ dataset }) => dataset.key === anchor.key);
+    const row = rowElements(this.body.current).find(({ dataset }) => dataset.key === anchor.key);
     const moved = row === undefined ? 0 : row.getBoundingClientRect().top - anchor.top;
     if (Math.abs(moved) >= 1) scrollBy({ top: moved, behavior: 'instant' });
   }
@@ -75,11 +75,11 @@ export class WindowedBody extends Component<WindowedBodyProps> {
 }
 
 /** Returns the rendered row elements, excluding the retained focused row. */
-export function rowsOf(parent: Element | null): readonly HTMLTableRowElement[] {
+export function rowElements(parent: Element | null): readonly HTMLTableRowElement[] {
   return parent === null ? [] : [...parent.querySelectorAll<HTMLTableRowElement>('tr[data-key]:not([data-kept])')];
 }
 
 /** Returns the viewport offset below the sticky top bar and column headings, in px. */
-export function upperEdge(): number {
+export function stickyHeaderHeight(): number {
   return Number.parseFloat(getComputedStyle(document.documentElement).scrollPaddingTop) || 0;
 }

@@ -8,7 +8,7 @@ import './terminal.css';
 import { FitAddon } from '@xterm/addon-fit';
 import { Terminal } from '@xterm/xterm';
 import { connectBrowser } from '../live/browser-wire.js';
-import { Link, type Shell, type ShellEnd } from '../live/link.js';
+import { MasterConnection, type Shell, type ShellExit } from '../live/link.js';
 
 const task = new URLSearchParams(location.search).get('task') ?? '';
 const { backgroundColor, color } = getComputedStyle(document.body);
@@ -20,9 +20,9 @@ const terminal = new Terminal({
   screenReaderMode: true,
 });
 /** Whether this is a touch device. There, input stays disabled until a button is pressed, so scrolling cannot type. */
-const isTouched = matchMedia('(pointer: coarse)').matches;
+const isTouchDevice = matchMedia('(pointer: coarse)').matches;
 const fit = new FitAddon();
-const link = new Link(connectBrowser);
+const link = new MasterConnection(connectBrowser);
 let shell: Shell | undefined;
 
 function sizeNow() {
@@ -39,7 +39,7 @@ function begin(): void {
   });
 }
 
-function endText({ status, note }: ShellEnd): string {
+function endText({ status, note }: ShellExit): string {
   return status === null ? note : `The shell has ended with status ${status}.`;
 }
 
@@ -49,7 +49,7 @@ function leave(): void {
   if (hint instanceof parent.window.HTMLElement) hint.focus();
 }
 
-function waitForWish(): void {
+function requireTapToType(): void {
   const button = document.getElementById('type');
   if (button === null) return;
   terminal.options.disableStdin = true;
@@ -75,13 +75,13 @@ terminal.onData((text) => {
 });
 terminal.onResize(() => shell?.resize(sizeNow()));
 
-const place = document.getElementById('terminal');
-if (place !== null) {
+const container = document.getElementById('terminal');
+if (container !== null) {
   terminal.loadAddon(fit);
-  terminal.open(place);
+  terminal.open(container);
   fit.fit();
-  new ResizeObserver(() => fit.fit()).observe(place);
-  if (isTouched) waitForWish();
+  new ResizeObserver(() => fit.fit()).observe(container);
+  if (isTouchDevice) requireTapToType();
   else terminal.focus();
 }
 const stopWaiting = link.watch(() => {

@@ -7,16 +7,16 @@ import { seededRandom } from '../../../../src/base/random.js';
 import { Timers } from '../../../../src/base/timers.js';
 import { appIdOf, parseTaskId } from '../../../../src/services/core/instance-id.js';
 import type {
-  AgentFacts,
+  SchedulerAgent,
   ProbeResult,
   ProbeTarget,
   ServicesEffect,
   ServicesEvent,
 } from '../../../../src/services/core/protocol.js';
-import { Jobs } from '../../../../src/services/jobs/jobs.js';
+import { JobScheduler } from '../../../../src/services/jobs/jobs.js';
 import { nextDue } from '../../../../src/services/jobs/schedule/next-due.js';
 import { matchInSlices } from '../../../../src/services/placement/match-offers.js';
-import { giveServicePorts } from '../../../../src/services/placement/service-ports.js';
+import { assignServicePorts } from '../../../../src/services/placement/service-ports.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 import { isTerminal } from '../../../../src/wire/task-state.js';
 import { World, type WorldOptions } from '../world.js';
@@ -84,7 +84,7 @@ export class LiveCluster {
   hasSlowPull = false;
   readonly #options: LiveClusterOptions;
   readonly #tasks = new Map<string, Task>();
-  readonly #facts = new Map<AgentName, AgentFacts>();
+  readonly #facts = new Map<AgentName, SchedulerAgent>();
   readonly #probes = new Map<string, ProbeTarget>();
   readonly #agenda = new Timers<() => void>();
   /** The pending transition of each agent. */
@@ -94,8 +94,8 @@ export class LiveCluster {
     this.#options = options;
     this.world = new World({
       ...options,
-      core: { match: matchInSlices, giveServicePorts },
-      jobs: () => new Jobs({ random: seededRandom(1), nextDue }),
+      core: { match: matchInSlices, giveServicePorts: assignServicePorts },
+      jobs: () => new JobScheduler({ random: seededRandom(1), nextDue }),
       arrange: (events) => [events.map(withOtherResources)],
       onEffect: (effect) => this.#perform(effect),
       onStep: (step) => {
@@ -196,7 +196,7 @@ export class LiveCluster {
   #setState(name: AgentName, state: AgentState): void {
     this.#agenda.cancel(this.#transitions.get(name));
     this.states.set(name, state);
-    const facts: AgentFacts = {
+    const facts: SchedulerAgent = {
       id: name,
       host: name,
       attributes: this.#agent(name).attributes,

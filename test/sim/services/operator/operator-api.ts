@@ -2,22 +2,22 @@
 import { present } from '../../../../src/base/assert.js';
 import { explainState } from '../../../../src/cli/app/why-app.js';
 import type { Exchange } from '../../../../src/http/exchange.js';
-import { NOBODY } from '../../../../src/security/caller.js';
+import { ANONYMOUS_CALLER } from '../../../../src/security/caller.js';
 import { ALLOWS_EVERYTHING } from '../../../../src/security/rules/approver.js';
 import { taskIdOf } from '../../../../src/services/core/model.js';
 import type { appStatusOf } from '../../../../src/services/core/problems.js';
-import type { Change } from '../../../../src/services/core/protocol.js';
+import type { ServicesChange } from '../../../../src/services/core/protocol.js';
 import { previousReleaseOf } from '../../../../src/services/core/releases.js';
 import { ApiRequest } from '../../../../src/services/http/api-request.js';
 import { deploymentsByApp } from '../../../../src/services/http/marathon/app-list.js';
-import { AppTexts } from '../../../../src/services/http/marathon/app-texts.js';
-import type { AboutScheduler } from '../../../../src/services/http/marathon/info.js';
-import { answerMarathon } from '../../../../src/services/http/marathon/marathon-api.js';
-import { answerOwn } from '../../../../src/services/http/own-api.js';
-import { reportOf } from '../../../../src/services/http/own-apps.js';
+import { AppJsonCache } from '../../../../src/services/http/marathon/app-texts.js';
+import type { SchedulerInfo } from '../../../../src/services/http/marathon/info.js';
+import { handleMarathonRequest } from '../../../../src/services/http/marathon/marathon-api.js';
+import { handleExtensionRequest } from '../../../../src/services/http/own-api.js';
+import { appReportOf } from '../../../../src/services/http/own-apps.js';
 import { Permissions } from '../../../../src/services/http/permissions.js';
 import type { Reply } from '../../../../src/services/http/reply.js';
-import type { Services } from '../../../../src/services/shell/services.js';
+import type { ActiveScheduler } from '../../../../src/services/shell/services.js';
 import type { World } from '../world.js';
 import type { Reports } from './check-reports.js';
 
@@ -43,12 +43,12 @@ export class OperatorApi {
   async marathon(method: string, target: string, body?: object, force = false): Promise<Response> {
     const [path = '', query = ''] = target.split('?');
     const request = this.#request(method, body, `force=${force}&${query}`);
-    const texts = new AppTexts(this.world.core.view);
-    return responseOf(await answerMarathon({ request, texts, about: {} as AboutScheduler }, path));
+    const texts = new AppJsonCache(this.world.core.view);
+    return responseOf(await handleMarathonRequest({ request, texts, about: {} as SchedulerInfo }, path));
   }
 
   async steer(id: string, action: 'promote' | 'pause' | 'resume' | 'abort'): Promise<Response> {
-    return responseOf(await answerOwn(this.#request('POST', { action }, ''), `rollouts${id}`));
+    return responseOf(await handleExtensionRequest(this.#request('POST', { action }, ''), `rollouts${id}`));
   }
 
   /** `mesoctl app rollback`. Resolves to undefined if the command finds no version to go back to. */
@@ -64,7 +64,7 @@ export class OperatorApi {
     const { view } = core;
     const instances = Array.from(view.instancesOf(id).values(), (it) => ({ ...it, taskId: taskIdOf(it) }));
     const stored = present(view.apps.get(id), id);
-    const report = reportOf(view, stored, deploymentsByApp(view).get(id), unixMs);
+    const report = appReportOf(view, stored, deploymentsByApp(view).get(id), unixMs);
     const { outdated, problem, state } =
       this.planted.appStatusOf?.(view, stored, unixMs, report.deployments.length > 0) ?? report;
     const app = { ...report, outdated, problem, state, instances };
@@ -80,18 +80,18 @@ export class OperatorApi {
       tellAuditor: () => {},
       readBody: async () => Buffer.from(JSON.stringify(body)),
     };
-    const ask = async (change: Change) => {
+    const ask = async (change: ServicesChange) => {
       const id = world.ask(change);
       world.settle();
       return present(world.answers.get(id), 'the core answers every request');
     };
     // A takeover that has not been stepped yet would show an empty view.
     world.settle();
-    const services: Partial<Services> = { view: world.core.view, jobs: world.core.jobs, ask };
+    const services: Partial<ActiveScheduler> = { view: world.core.view, jobs: world.core.jobs, ask };
     return new ApiRequest(
       exchange as Exchange,
-      services as Services,
-      new Permissions(NOBODY, ALLOWS_EVERYTHING, 'nobody'),
+      services as ActiveScheduler,
+      new Permissions(ANONYMOUS_CALLER, ALLOWS_EVERYTHING, 'nobody'),
       () => {},
     );
   }

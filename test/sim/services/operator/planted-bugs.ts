@@ -51,7 +51,7 @@ const CHECKS_IN_PLACE: PlantedBug['changes'] = [
     file: 'change-app.ts',
     from: 'putApp(context, after);',
     to: `putApp(context, after);
-      if (!isSame(before.spec.healthChecks, spec.healthChecks))
+      if (!isDeepEqual(before.spec.healthChecks, spec.healthChecks))
         for (const it of book.instances.values())
           if (it.phase === 'running' && it.task !== undefined) require('./probes.js').beginProbes(context, book, it);`,
   },
@@ -200,7 +200,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
     ...bug(
       'pull progress does not extend the launch timeout',
       'status-updates.ts',
-      "  watchStart(context, book, put(context, book, { ...instance, phase: 'starting', phaseSince }));",
+      "  startLaunchTimeout(context, book, put(context, book, { ...instance, phase: 'starting', phaseSince }));",
       "  put(context, book, { ...instance, phase: 'starting', phaseSince });",
     ),
     invariant: 'launch timeout',

@@ -41,7 +41,7 @@ export class FakeConsole implements Console {
     if (this.columns !== undefined) this.say(line);
   }
 
-  writeTalk(text: string): void {
+  writeStderr(text: string): void {
     this.stderr += text;
   }
 

@@ -1,9 +1,9 @@
 /** What the core knows of old drivers. */
 import { describe, expect, it } from 'vitest';
 import { present } from '../../../../src/base/assert.js';
-import { clusterFactsOf } from '../../../../src/daemon/master/core/read/cluster-facts.js';
-import { frameworkPicture } from '../../../../src/daemon/master/core/read/extension.js';
-import { judgeFramework } from '../../../../src/views/facts/health.js';
+import { explainContextOf } from '../../../../src/daemon/master/core/read/cluster-facts.js';
+import { toApiFramework } from '../../../../src/daemon/master/core/read/extension.js';
+import { assessFrameworkHealth } from '../../../../src/views/facts/health.js';
 import { taskInfo } from '../support/fake-scheduler.js';
 import { Harness } from '../support/harness.js';
 
@@ -71,8 +71,8 @@ it('row 38: an aborted driver gets no offers, whatever it asks for, and a succes
   expect(driver.types()).toEqual(['SUBSCRIBED', 'OFFERS', 'RESCIND']);
   expect([framework.connected, framework.active]).toEqual([true, false]);
   const { view } = harness.core;
-  expect(judgeFramework(frameworkPicture(view, framework)).note).toBe('driver aborted');
-  expect(clusterFactsOf(view).findFrameworkState(driver.id)?.state).toBe('ABORTED');
+  expect(assessFrameworkHealth(toApiFramework(view, framework)).note).toBe('driver aborted');
+  expect(explainContextOf(view).findFrameworkState(driver.id)?.state).toBe('ABORTED');
   driver.driver = { pid: B, force: true };
   driver.subscribe();
   harness.settle();

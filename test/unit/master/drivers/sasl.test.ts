@@ -1,11 +1,11 @@
 /** Anybody can begin an exchange, and each holds a link: all end in time, and there are never too many. */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { isRejection, reject } from '../../../../src/base/rejection.js';
-import { type Outgoing, outgoing } from '../../../../src/daemon/libprocess/outgoing.js';
+import { type OutgoingDriverMessage, encodeDriverMessage } from '../../../../src/daemon/libprocess/outgoing.js';
 import { SaslExchanges } from '../../../../src/daemon/master/drivers/sasl.js';
 import * as internal from '../../../../src/wire/gen/internal.js';
 
-const START = outgoing(internal.AuthenticationStartMessage, { mechanism: 'CRAM-MD5' });
+const START = encodeDriverMessage(internal.AuthenticationStartMessage, { mechanism: 'CRAM-MD5' });
 
 /** Of a master whose links lead nowhere. Drivers are numbered on each machine. */
 class Exchanges {
@@ -22,10 +22,10 @@ class Exchanges {
   });
 
   begin(driver: number, ip = '127.0.0.1'): void {
-    this.say(outgoing(internal.AuthenticateMessage, { pid: `scheduler-${driver}@${ip}:1` }), driver, ip);
+    this.say(encodeDriverMessage(internal.AuthenticateMessage, { pid: `scheduler-${driver}@${ip}:1` }), driver, ip);
   }
 
-  say(message: Outgoing, driver: number, remoteIp = '127.0.0.1'): void {
+  say(message: OutgoingDriverMessage, driver: number, remoteIp = '127.0.0.1'): void {
     const from = `sasl-${driver}@${remoteIp}:1`;
     const connection = { destroyed: false };
     this.sasl.take({ ...message, to: 'master', from, remoteIp, isEncrypted: false, connection, pidOf: (pid) => pid });
@@ -56,7 +56,7 @@ describe('the deadline of an exchange', () => {
     vi.advanceTimersByTime(1);
     expect(master.ended).toEqual(['scheduler-0@127.0.0.1:1 unavailable']);
     expect(master.told.get('sasl-0@127.0.0.1:1')?.at(-1)).toBe(internal.AuthenticationErrorMessage.fullName);
-    expect([master.openLinks, master.sasl.isUnderWay('scheduler-0@127.0.0.1:1')]).toEqual([0, false]);
+    expect([master.openLinks, master.sasl.isInProgress('scheduler-0@127.0.0.1:1')]).toEqual([0, false]);
   });
 
   it('does not end the one that took its place', () => {
@@ -92,7 +92,7 @@ describe('bounds', () => {
 
   it('leave a message of more than 1 KB unread', () => {
     master.begin(0);
-    master.say(outgoing(internal.AuthenticationStartMessage, { mechanism: 'CRAM-MD5', data: new Uint8Array(1024) }), 0);
+    master.say(encodeDriverMessage(internal.AuthenticationStartMessage, { mechanism: 'CRAM-MD5', data: new Uint8Array(1024) }), 0);
     expect([master.ended, master.openLinks]).toEqual([['scheduler-0@127.0.0.1:1 invalid'], 0]);
   });
 });

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { present } from '../../../../src/base/assert.js';
 import { reject } from '../../../../src/base/rejection.js';
-import { Held } from '../../../../src/daemon/master/drivers/held.js';
+import { PendingMessages } from '../../../../src/daemon/master/drivers/held.js';
 import { decodeProtobuf } from '../../../../src/wire/codec.js';
 import * as internal from '../../../../src/wire/gen/internal.js';
 import { StoredDriver } from '../../../../src/wire/gen/mesoctl-registry.js';
@@ -248,7 +248,7 @@ it('row 24: the offers of before a gap are not held for ever', async () => {
 
 it('what is held is bounded by bytes, number and age', () => {
   let monotonicMs = 0;
-  const held = new Held<number>({ now: () => ({ monotonicMs, unixMs: 0 }) });
+  const held = new PendingMessages<number>({ now: () => ({ monotonicMs, unixMs: 0 }) });
   expect([held.add(0, 30 * 2 ** 20), held.add(1, 30 * 2 ** 20)]).toEqual([true, false]);
   monotonicMs = 61_000;
   const taken = Array.from({ length: 10_001 }, (_, item) => held.add(item, 1_000));

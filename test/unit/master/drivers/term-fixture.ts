@@ -3,13 +3,13 @@ import { vi } from 'vitest';
 import { present } from '../../../../src/base/assert.js';
 import type { Rejection } from '../../../../src/base/rejection.js';
 import type { Logger } from '../../../../src/base/system/logger.js';
-import type { Link, LinkOptions } from '../../../../src/daemon/libprocess/link.js';
+import type { LibprocessLink, LibprocessLinkOptions } from '../../../../src/daemon/libprocess/link.js';
 import type { MasterEvent } from '../../../../src/daemon/master/core/protocol.js';
-import { Drivers } from '../../../../src/daemon/master/drivers/drivers.js';
-import type { WaysIn } from '../../../../src/daemon/master/drivers/ways-in.js';
+import { DriverManager } from '../../../../src/daemon/master/drivers/drivers.js';
+import type { AllowedTransports } from '../../../../src/daemon/master/drivers/ways-in.js';
 import type { ShellEffect } from '../../../../src/daemon/master/event-loop.js';
 import type { LeaderState } from '../../../../src/daemon/master/http/site.js';
-import { type Caller, NOBODY } from '../../../../src/security/caller.js';
+import { type Caller, ANONYMOUS_CALLER } from '../../../../src/security/caller.js';
 import { encodeProtobuf } from '../../../../src/wire/codec.js';
 import * as internal from '../../../../src/wire/gen/internal.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
@@ -21,14 +21,14 @@ export const PID = 'scheduler(1)@10.0.0.7:4000';
 export const INFO: mesos.FrameworkInfo = { user: 'nobody', name: 'old', failover_timeout: 3600 };
 const MASTER_PID = 'master@10.0.0.1:5050';
 
-class FakeLink implements Link {
+class FakeLink implements LibprocessLink {
   /** Names, without package and `Message`. */
   readonly sent: string[] = [];
   lastBody: Uint8Array = new Uint8Array();
   queuedBytes = 0;
   isClosed = false;
 
-  constructor(readonly options: LinkOptions) {}
+  constructor(readonly options: LibprocessLinkOptions) {}
 
   send(name: string, body: Uint8Array): void {
     this.lastBody = body;
@@ -43,14 +43,14 @@ class FakeLink implements Link {
 export class Term {
   readonly harness: Harness;
   readonly records: MemoryRecordBook;
-  readonly drivers: Drivers;
+  readonly drivers: DriverManager;
   readonly links: FakeLink[] = [];
   readonly warnings: string[] = [];
-  who: Caller | Rejection = NOBODY;
+  who: Caller | Rejection = ANONYMOUS_CALLER;
   leader: LeaderState = { kind: 'no-leader' };
   isEncrypted = false;
   hasOtherMasters = false;
-  readonly waysIn: WaysIn = { port: { plain: 'taken' }, takesAnyAddress: true };
+  readonly waysIn: AllowedTransports = { port: { plain: 'taken' }, takesAnyAddress: true };
   readonly #events: MasterEvent[] = [];
   readonly #number: number;
 
@@ -64,7 +64,7 @@ export class Term {
     this.harness = harness;
     this.records = before?.records ?? new MemoryRecordBook();
     const logger = { warn: (_: object, text: string) => this.warnings.push(text), debug: () => undefined };
-    this.drivers = new Drivers({
+    this.drivers = new DriverManager({
       logger: logger as unknown as Logger,
       clock: { now: () => harness.now() },
       masterInfo: { ...harness.masterInfo, pid },
@@ -76,7 +76,7 @@ export class Term {
         take: () => false,
         identify: (_, then) => then(this.who),
         recall: () => this.who,
-        senderOf: () => NOBODY,
+        senderOf: () => ANONYMOUS_CALLER,
         forget: () => undefined,
         close: () => undefined,
       },
@@ -145,7 +145,7 @@ export class Term {
     this.harness.send(...this.#events.splice(0));
   }
 
-  #dial(options: LinkOptions): FakeLink {
+  #dial(options: LibprocessLinkOptions): FakeLink {
     const link = new FakeLink(options);
     this.links.push(link);
     queueMicrotask(() => link.isClosed || options.onReached?.());

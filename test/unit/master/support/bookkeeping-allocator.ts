@@ -12,9 +12,9 @@ import type {
   AllocatorSnapshot,
   InverseOfferStatuses,
   OfferDecision,
-  RoleUse,
+  RoleUsage,
 } from '../../../../src/offers/allocator/allocator.js';
-import type { Answer, Explanation } from '../../../../src/offers/explain/answer.js';
+import type { ExplainResult, IncrementalExplain } from '../../../../src/offers/explain/answer.js';
 import { Resources } from '../../../../src/offers/resources/resources.js';
 
 interface Agent {
@@ -239,11 +239,11 @@ export class BookkeepingAllocator implements Allocator {
     held.set(agentId, (held.get(agentId) ?? Resources.empty).add(resources));
   }
 
-  explain(): Answer {
+  explain(): ExplainResult {
     return { summary: '', firstStep: '', commands: [], reasons: [], findings: [], agents: 0, available: 0 };
   }
 
-  *explainInSlices(): Explanation {
+  *explainInSlices(): IncrementalExplain {
     yield undefined;
     return this.explain();
   }
@@ -274,7 +274,7 @@ export class BookkeepingAllocator implements Allocator {
   }
 
   /** Flat, without weights: what frameworks hold by role. */
-  roles(): readonly RoleUse[] {
+  roles(): readonly RoleUsage[] {
     const held = Array.from(this.#frameworks.values()).flatMap((framework) => [...framework.held.values()]);
     const byRole = Resources.sum(held).byAllocationRole();
     return Array.from(byRole, ([name, resources]) => ({

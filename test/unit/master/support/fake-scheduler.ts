@@ -1,7 +1,7 @@
 /** A scheduler's side of the conversation: it records what it hears and knows its stream. */
 import { present } from '../../../../src/base/assert.js';
-import type { ConnectionId, DriverClaim, HttpOutcome, RequestId } from '../../../../src/daemon/master/core/protocol.js';
-import { type Caller, NOBODY } from '../../../../src/security/caller.js';
+import type { ConnectionId, DriverSubscription, HttpOutcome, RequestId } from '../../../../src/daemon/master/core/protocol.js';
+import { type Caller, ANONYMOUS_CALLER } from '../../../../src/security/caller.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 import type * as scheduler from '../../../../src/wire/gen/scheduler.js';
 import { cpusMem, type Harness } from './harness.js';
@@ -11,9 +11,9 @@ export class FakeScheduler {
   connectionId: ConnectionId | undefined;
   streamId = '';
   /** What it shows of itself from here on. */
-  caller: Caller = NOBODY;
+  caller: Caller = ANONYMOUS_CALLER;
   /** Set: it subscribes as an old driver. */
-  driver: DriverClaim | undefined;
+  driver: DriverSubscription | undefined;
   /** Of the present stream. */
   events: scheduler.Event[] = [];
   /** Of all streams. */

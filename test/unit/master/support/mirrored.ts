@@ -3,12 +3,12 @@ import { expect } from 'vitest';
 import { sameMessage } from '../../../../src/daemon/master/core/model/equality.js';
 import type { MasterView } from '../../../../src/daemon/master/core/model/view.js';
 import {
-  agentPicture,
-  countsPicture,
-  frameworkPicture,
-  offerPicture,
-  rolePicture,
-  taskPicture,
+  toApiAgent,
+  toApiCounts,
+  toApiFramework,
+  toApiOffer,
+  toApiRole,
+  toApiTask,
 } from '../../../../src/daemon/master/core/read/extension.js';
 import type * as api from '../../../../src/wire/gen/mesoctl-api.js';
 import { type FakeWatcher, type Mirror, taskKey } from './fake-watcher.js';
@@ -17,24 +17,24 @@ export function pictureOf(view: MasterView): Mirror {
   const agents = new Map<string, api.Agent>();
   for (const ids of [view.agents, view.recoveredAgents, view.unreachableAgents])
     for (const id of ids.keys()) {
-      const agent = agentPicture(view, id);
+      const agent = toApiAgent(view, id);
       if (agent !== undefined) agents.set(id, agent);
     }
   const frameworks = new Map<string, api.Framework>();
   const tasks = new Map<string, api.Task>();
   for (const books of [view.frameworks, view.completedFrameworks])
     for (const framework of books.values()) {
-      frameworks.set(framework.id, frameworkPicture(view, framework));
+      frameworks.set(framework.id, toApiFramework(view, framework));
       // Oldest first: of namesakes the newest stays.
       for (const history of [framework.completedTasks, framework.unreachableTasks.values(), framework.tasks.values()])
         for (const task of history) {
-          const picture = taskPicture(task);
+          const picture = toApiTask(task);
           tasks.set(taskKey(picture), picture);
         }
     }
-  const offers = new Map(Array.from(view.offers.values(), (offer) => [offer.id, offerPicture(offer)]));
-  const roles = new Map(view.roles().map((role) => [role.name, rolePicture(role)]));
-  return { agents, frameworks, tasks, offers, roles, counts: countsPicture(view) };
+  const offers = new Map(Array.from(view.offers.values(), (offer) => [offer.id, toApiOffer(offer)]));
+  const roles = new Map(view.roles().map((role) => [role.name, toApiRole(role)]));
+  return { agents, frameworks, tasks, offers, roles, counts: toApiCounts(view) };
 }
 
 /** All but what may lag behind by a second. */

@@ -1,18 +1,18 @@
 /** What masters answer to reads that are written over many turns, read at once. */
 import { isRejection } from '../../../../src/base/rejection.js';
 import type { MasterView } from '../../../../src/daemon/master/core/model/view.js';
-import type { Write } from '../../../../src/daemon/master/documents/document-desk.js';
-import { Draft } from '../../../../src/daemon/master/documents/draft.js';
-import { PieceStore } from '../../../../src/daemon/master/documents/piece-store.js';
-import { Turn } from '../../../../src/daemon/master/documents/turn.js';
+import type { RenderFunction } from '../../../../src/daemon/master/documents/document-desk.js';
+import { ResponseBuilder } from '../../../../src/daemon/master/documents/draft.js';
+import { ChunkCache } from '../../../../src/daemon/master/documents/piece-store.js';
+import { TimeSlice } from '../../../../src/daemon/master/documents/turn.js';
 import { type ListedRead, writeListed } from '../../../../src/daemon/master/http/listed-reads.js';
 import { joinParts } from '../../../../src/http/body-parts.js';
 import * as master from '../../../../src/wire/gen/master.js';
 import { decodeJson } from '../../../../src/wire/json.js';
 
 /** `store`: what is kept of earlier ones. */
-export function writeNow(write: Write, store = new PieceStore()): Buffer {
-  const writing = write(new Draft(store, new Turn(Number.POSITIVE_INFINITY)));
+export function writeNow(write: RenderFunction, store = new ChunkCache()): Buffer {
+  const writing = write(new ResponseBuilder(store, new TimeSlice(Number.POSITIVE_INFINITY)));
   if (!('next' in writing)) return joinParts(writing);
   for (;;) {
     const step = writing.next();

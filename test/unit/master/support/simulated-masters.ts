@@ -10,7 +10,7 @@ import { RaftRegistry, type RegistryMember } from '../../../../src/daemon/master
 import { MIGRATIONS } from '../../../../src/daemon/master/registry/registry-schema.js';
 import { RegistryStateMachine } from '../../../../src/daemon/master/registry/registry-state-machine.js';
 import { storeLimits } from '../../../../src/daemon/master/store/limits.js';
-import { StoreDesk } from '../../../../src/daemon/master/store/store-desk.js';
+import { StoreService } from '../../../../src/daemon/master/store/store-desk.js';
 
 export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
@@ -61,7 +61,7 @@ export class SimulatedCluster {
 
 export class SimulatedMaster {
   readonly name: string;
-  readonly desk: StoreDesk;
+  readonly desk: StoreService;
   isLeading = false;
   readonly #cluster: SimulatedCluster;
   readonly #database = new Sqlite(':memory:');
@@ -84,7 +84,7 @@ export class SimulatedMaster {
         throw error;
       },
     });
-    this.desk = new StoreDesk({ clock: systemClock, registry: this.#registry, limits: storeLimits(2 ** 20) });
+    this.desk = new StoreService({ clock: systemClock, registry: this.#registry, limits: storeLimits(2 ** 20) });
     this.#registry.attach(this.#member(), {
       masterInfo: { id: name, ip: 0, port: 5050, hostname: name },
       onLeadership: ({ kind }) => {

@@ -4,7 +4,7 @@ import { integer, type JsonObject } from '../../../../src/daemon/http/legacy-jso
 import { describeTask } from '../../../../src/daemon/http/legacy-task.js';
 import type { MasterView, TaskView } from '../../../../src/daemon/master/core/model/view.js';
 import { describeFrameworkSummary, describeSlave } from '../../../../src/daemon/master/http/legacy-state.js';
-import type { MasterSite } from '../../../../src/daemon/master/http/site.js';
+import type { MasterHandlerContext } from '../../../../src/daemon/master/http/site.js';
 
 const COUNTED_STATES = [
   'TASK_STAGING',
@@ -31,7 +31,7 @@ class Tally {
   }
 }
 
-export function describeSummary(site: MasterSite): JsonObject {
+export function describeSummary(site: MasterHandlerContext): JsonObject {
   const view = site.view();
   const byAgent = new Map<string, Tally>();
   const byFramework = new Map<string, Tally>();

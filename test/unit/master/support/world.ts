@@ -6,13 +6,13 @@
 import { expect } from 'vitest';
 import type { MasterView } from '../../../../src/daemon/master/core/model/view.js';
 import type { ConnectionId, MasterEffect } from '../../../../src/daemon/master/core/protocol.js';
-import { seenCluster } from '../../../../src/daemon/master/core/read/seen-cluster.js';
-import { Eyes } from '../../../../src/daemon/master/core/validation/eyes.js';
+import { filterCluster } from '../../../../src/daemon/master/core/read/seen-cluster.js';
+import { ViewAuthorizer } from '../../../../src/daemon/master/core/validation/eyes.js';
 import { seesEverything } from '../../../../src/daemon/master/core/validation/rights.js';
 import type { Allocator } from '../../../../src/offers/allocator/allocator.js';
 import { createAllocator } from '../../../../src/offers/allocator/hierarchical-allocator.js';
 import { Resources } from '../../../../src/offers/resources/resources.js';
-import { type Caller, NOBODY } from '../../../../src/security/caller.js';
+import { type Caller, ANONYMOUS_CALLER } from '../../../../src/security/caller.js';
 import { createApprover } from '../../../../src/security/rules/create-approver.js';
 import type * as api from '../../../../src/wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
@@ -190,7 +190,7 @@ const ACCOUNTS = createApprover({ hasAccounts: true });
 const TEAM: Caller = { proof: 'token', principal: 'ann', level: 'view', roles: ['web'] };
 
 function seenBy(caller: Caller, view: MasterView): MasterView {
-  return seenCluster(view, new Eyes(ACCOUNTS, caller, view));
+  return filterCluster(view, new ViewAuthorizer(ACCOUNTS, caller, view));
 }
 
 export interface WorldOptions {
@@ -534,10 +534,10 @@ export class World {
         harness.operator();
         break;
       case 'watch':
-        harness.caller = what % 5 < 2 ? TEAM : NOBODY;
+        harness.caller = what % 5 < 2 ? TEAM : ANONYMOUS_CALLER;
         if (what % 7 === 0) harness.watch({ kinds: ['TASKS'], snapshot_only: true });
         else harness.watch({ kinds: [...(KINDS[what % KINDS.length] ?? [])] }, what % 4 === 0 ? undefined : what % 12);
-        harness.caller = NOBODY;
+        harness.caller = ANONYMOUS_CALLER;
         break;
       case 'catch-up':
         for (const watcher of harness.watchers.values())
@@ -688,7 +688,7 @@ export class World {
     this.harness.send({
       kind: 'extension-call',
       requestId,
-      caller: NOBODY,
+      caller: ANONYMOUS_CALLER,
       call: { type: 'RESIZE_TASK', resize_task },
     });
   }

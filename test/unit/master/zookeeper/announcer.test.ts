@@ -6,7 +6,7 @@ import type { Logger } from '../../../../src/base/system/logger.js';
 import { createMasterInfo } from '../../../../src/daemon/master/identity.js';
 import type { RegistryLeadership } from '../../../../src/daemon/master/registry/registry.js';
 import { Announcer } from '../../../../src/daemon/master/zookeeper/announcer.js';
-import { Connection } from '../../../../src/daemon/master/zookeeper/connection.js';
+import { ZooKeeperConnection } from '../../../../src/daemon/master/zookeeper/connection.js';
 import { int, long, PacketReader, record, sized } from '../../../../src/daemon/master/zookeeper/jute.js';
 import { getChildren } from '../../../../src/daemon/master/zookeeper/requests.js';
 
@@ -42,14 +42,14 @@ it.each([
   ['closes the connection', '', 'CONNECTION_LOST'],
 ])('has no session with a server that %s', async (_what, answer, code) => {
   const { address } = await serve((socket) => socket.end(answer));
-  await expect(new Connection(address, () => undefined).greet(10_000, undefined, 60_000)).rejects.toMatchObject({
+  await expect(new ZooKeeperConnection(address, () => undefined).handshake(10_000, undefined, 60_000)).rejects.toMatchObject({
     code,
   });
 });
 
 it('gives up a server that never greets', async () => {
   const { address } = await serve(() => undefined);
-  await expect(new Connection(address, () => undefined).greet(10_000, undefined, 10)).rejects.toThrow(
+  await expect(new ZooKeeperConnection(address, () => undefined).handshake(10_000, undefined, 10)).rejects.toThrow(
     'no answer within',
   );
 });
@@ -57,8 +57,8 @@ it('gives up a server that never greets', async () => {
 it('notices by itself that a server has fallen silent', async () => {
   const { address } = await serve((socket) => socket.write(granted(60)));
   let news = 0;
-  const connection = new Connection(address, () => news++);
-  await connection.greet(10_000, undefined, 60_000);
+  const connection = new ZooKeeperConnection(address, () => news++);
+  await connection.handshake(10_000, undefined, 60_000);
   await expect.poll(() => news).toBe(1);
   await expect(connection.ask(getChildren('/mesos'))).rejects.toMatchObject({ code: 'TIMEOUT' });
 });

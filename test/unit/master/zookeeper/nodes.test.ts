@@ -3,9 +3,9 @@ import { createMasterInfo } from '../../../../src/daemon/master/identity.js';
 import {
   type Contender,
   contendersAmong,
-  judge,
+  decideAnnouncement,
   type Leader,
-  markOf,
+  markerOf,
   nodesOf,
 } from '../../../../src/daemon/master/zookeeper/nodes.js';
 
@@ -22,7 +22,7 @@ function pairOf(leader: Leader, owner: bigint, first = 0): Contender[] {
 }
 
 const us = leaderOf(2);
-const verdictOn = (mark: Buffer, contenders: Contender[]) => judge({ mark, contenders }, us, SESSION);
+const verdictOn = (mark: Buffer, contenders: Contender[]) => decideAnnouncement({ mark, contenders }, us, SESSION);
 const BOTH = ['info_0000000000', 'json.info_0000000001'];
 
 it('row 44: the binary form comes first, and the other one is as Mesos writes it', () => {
@@ -48,22 +48,22 @@ describe('a leader', () => {
   });
 
   it('leaves its own pair as it is', () => {
-    expect(verdictOn(markOf(us), pairOf(us, SESSION))).toEqual({ kind: 'announced' });
+    expect(verdictOn(markerOf(us), pairOf(us, SESSION))).toEqual({ kind: 'announced' });
   });
 
   it('row 45: replaces the pair of a leader before it', () => {
-    expect(verdictOn(markOf(leaderOf(1)), pairOf(leaderOf(1), 1n))).toEqual({ kind: 'write', stale: BOTH });
+    expect(verdictOn(markerOf(leaderOf(1)), pairOf(leaderOf(1), 1n))).toEqual({ kind: 'write', stale: BOTH });
   });
 
   it('row 46: replaces its own pair of another session', () => {
-    expect(verdictOn(markOf(us), pairOf(us, 1n))).toEqual({ kind: 'write', stale: BOTH });
+    expect(verdictOn(markerOf(us), pairOf(us, 1n))).toEqual({ kind: 'write', stale: BOTH });
   });
 
   it('writes both anew if one is missing or changed, or the mark is', () => {
     const [binary, json] = pairOf(us, SESSION) as [Contender, Contender];
-    expect(verdictOn(markOf(us), [json])).toEqual({ kind: 'write', stale: [json.name] });
-    expect(verdictOn(markOf(us), [binary])).toEqual({ kind: 'write', stale: [binary.name] });
-    expect(verdictOn(markOf(us), [binary, { ...json, data: Buffer.from('x') }])).toEqual({
+    expect(verdictOn(markerOf(us), [json])).toEqual({ kind: 'write', stale: [json.name] });
+    expect(verdictOn(markerOf(us), [binary])).toEqual({ kind: 'write', stale: [binary.name] });
+    expect(verdictOn(markerOf(us), [binary, { ...json, data: Buffer.from('x') }])).toEqual({
       kind: 'write',
       stale: BOTH,
     });
@@ -72,17 +72,17 @@ describe('a leader', () => {
 
   it('gives way to a later one, as long as that has nodes', () => {
     const later = leaderOf(3);
-    expect(verdictOn(markOf(later), pairOf(later, 1n))).toEqual({ kind: 'superseded', term: 3 });
-    expect(verdictOn(markOf(later), [])).toEqual({ kind: 'write', stale: [] });
+    expect(verdictOn(markerOf(later), pairOf(later, 1n))).toEqual({ kind: 'superseded', term: 3 });
+    expect(verdictOn(markerOf(later), [])).toEqual({ kind: 'write', stale: [] });
   });
 
   it('row 59: writes nothing where anybody else is, whatever the mark says', () => {
     const other = leaderOf(1, 'other');
     const foreign = { kind: 'foreign', rival: 'the master at 10.0.0.1:5050' };
-    for (const mark of [NO_MARK, markOf(other), markOf(leaderOf(1)), markOf(us)])
+    for (const mark of [NO_MARK, markerOf(other), markerOf(leaderOf(1)), markerOf(us)])
       for (const node of pairOf(other, 1n)) expect(verdictOn(mark, [node])).toEqual(foreign);
-    expect(verdictOn(markOf(leaderOf(1)), [...pairOf(leaderOf(1), 1n), ...pairOf(other, 2n, 2)])).toEqual(foreign);
-    expect(verdictOn(markOf(us), [...pairOf(other, 1n), ...pairOf(us, SESSION, 2)])).toEqual(foreign);
+    expect(verdictOn(markerOf(leaderOf(1)), [...pairOf(leaderOf(1), 1n), ...pairOf(other, 2n, 2)])).toEqual(foreign);
+    expect(verdictOn(markerOf(us), [...pairOf(other, 1n), ...pairOf(us, SESSION, 2)])).toEqual(foreign);
   });
 
   it('row 59: takes a node that it cannot read for a foreign one', () => {
@@ -94,6 +94,6 @@ describe('a leader', () => {
 
   it('stays when a foreign master comes after it', () => {
     const contenders = [...pairOf(us, SESSION), ...pairOf(leaderOf(5, 'other'), 1n, 2)];
-    expect(verdictOn(markOf(us), contenders)).toEqual({ kind: 'announced', rival: 'the master at 10.0.0.5:5050' });
+    expect(verdictOn(markerOf(us), contenders)).toEqual({ kind: 'announced', rival: 'the master at 10.0.0.5:5050' });
   });
 });

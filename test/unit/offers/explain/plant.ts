@@ -2,11 +2,11 @@
 import type { Allocator, AllocatorOptions, OfferDecision } from '../../../../src/offers/allocator/allocator.js';
 import {
   type AbsentAgent,
-  type AgentTrouble,
-  type Answer,
-  type ClusterFacts,
-  NO_FACTS,
-  type Question,
+  type AgentBlocker,
+  type ExplainResult,
+  type ExplainMasterState,
+  NO_MASTER_STATE,
+  type ExplainQuery,
 } from '../../../../src/offers/explain/answer.js';
 import { Resources } from '../../../../src/offers/resources/resources.js';
 import type * as scheduler from '../../../../src/wire/gen/scheduler.js';
@@ -18,7 +18,7 @@ export const START_UNIX_MS = 1_700_000_000_000;
 export class Plant {
   readonly allocator: Allocator;
   nowMs = 0;
-  readonly troubles = new Map<string, AgentTrouble>();
+  readonly troubles = new Map<string, AgentBlocker>();
   readonly absent: AbsentAgent[] = [];
   readonly states = new Map<string, { readonly state: string; readonly sinceUnixMs: number }>();
   readonly unlimited = new Set<string>();
@@ -77,7 +77,7 @@ export class Plant {
     return this;
   }
 
-  deactivate(agentId: string, trouble?: AgentTrouble): this {
+  deactivate(agentId: string, trouble?: AgentBlocker): this {
     this.allocator.deactivateAgent(agentId);
     if (trouble !== undefined) this.troubles.set(agentId, trouble);
     return this;
@@ -88,12 +88,12 @@ export class Plant {
     return this;
   }
 
-  ask(question: Partial<Question>): Answer {
+  ask(question: Partial<ExplainQuery>): ExplainResult {
     return this.allocator.explain({ wanted: Resources.empty, ...question }, this.#now(), this.#facts());
   }
 
   /** As `ask`, in the smallest pieces; `between` two of them something may happen, and it says whether it did. */
-  askInSlices(question: Partial<Question>, between: () => boolean): Answer {
+  askInSlices(question: Partial<ExplainQuery>, between: () => boolean): ExplainResult {
     const work = this.allocator.explainInSlices({ wanted: Resources.empty, ...question }, this.#now(), this.#facts());
     for (let next = work.next(undefined); ; next = work.next(between() ? this.#now() : undefined))
       if (next.done === true) return next.value;
@@ -111,9 +111,9 @@ export class Plant {
     return offer;
   }
 
-  #facts(): ClusterFacts {
+  #facts(): ExplainMasterState {
     return {
-      ...NO_FACTS,
+      ...NO_MASTER_STATE,
       findAgentTrouble: (id) => this.troubles.get(id),
       findFrameworkState: (id) => this.states.get(id),
       canHoldLimits: (id) => !this.unlimited.has(id),

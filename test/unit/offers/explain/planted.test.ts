@@ -3,20 +3,20 @@
  * where several are planted, the one that hides the others, and what is behind it.
  */
 import { describe, expect, it } from 'vitest';
-import type { Answer, Code, Question, Reason } from '../../../../src/offers/explain/answer.js';
+import type { ExplainResult, ExplainCode, ExplainQuery, ExplainReason } from '../../../../src/offers/explain/answer.js';
 import { Resources } from '../../../../src/offers/resources/resources.js';
 import { res } from '../fixtures.js';
 import { constraints, Plant, rack, START_UNIX_MS } from './plant.js';
 
 interface Planted {
   readonly plant: () => Plant;
-  readonly ask: Partial<Question>;
-  readonly cause: Code;
+  readonly ask: Partial<ExplainQuery>;
+  readonly cause: ExplainCode;
   /** Of the first reason. */
   readonly numbers?: object;
-  readonly behind?: readonly Code[];
+  readonly behind?: readonly ExplainCode[];
   /** Codes of all reasons, in order. */
-  readonly all?: readonly Code[];
+  readonly all?: readonly ExplainCode[];
   /** What the sentence must say. */
   readonly says?: RegExp;
   /** What to do first, and the commands for it, must say. */
@@ -973,7 +973,7 @@ describe('planted causes', () => {
     '%s',
     (_, { plant, ask, cause, numbers = {}, behind, all, says, first: step }) => {
       const answer = plant().ask(ask);
-      const [first] = answer.reasons as [Reason];
+      const [first] = answer.reasons as [ExplainReason];
       expect(first.code, answer.summary).toBe(cause);
       expect(first).toMatchObject(numbers);
       if (behind !== undefined) expect(first.behind).toEqual(behind);
@@ -1038,14 +1038,14 @@ describe('planted causes', () => {
   it('are sixty at least, and each code is the first cause of two', () => {
     const causes = Object.values(SITUATIONS).map(({ cause }) => cause);
     expect(causes.length).toBeGreaterThanOrEqual(60);
-    const counted = new Map<Code, number>();
+    const counted = new Map<ExplainCode, number>();
     for (const cause of causes) counted.set(cause, (counted.get(cause) ?? 0) + 1);
     expect([...counted].filter(([, count]) => count < 2)).toEqual([]);
     expect(counted.size).toBe(ALL_CODES.length);
   });
 });
 
-const ALL_CODES: readonly Code[] = [
+const ALL_CODES: readonly ExplainCode[] = [
   'NO_AGENTS',
   'PAUSED',
   'NOT_SUBSCRIBED',
@@ -1075,7 +1075,7 @@ const ALL_CODES: readonly Code[] = [
 ];
 
 /** What holds of every answer. */
-function expectWhole(answer: Answer): void {
+function expectWhole(answer: ExplainResult): void {
   expect(answer.reasons.length).toBeGreaterThan(0);
   expect(answer.firstStep).toMatch(/^[A-Z].*\.$/);
   expect(answer.summary).toMatch(/^\S.*\.$/);

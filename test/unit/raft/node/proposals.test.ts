@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import { Proposals } from '../../../../src/raft/node/proposals.js';
+import { PendingProposals } from '../../../../src/raft/node/proposals.js';
 
 const result = (text: string) => new TextEncoder().encode(text);
 
 describe('Proposals', () => {
   test('the answer of the state machine goes to whoever proposed the entry', () => {
-    const proposals = new Proposals();
+    const proposals = new PendingProposals();
     proposals.proposed(7, 3, 10);
     proposals.proposed(8, 3, 11);
     expect(proposals.applied(10, [{ index: 10, term: 3, result: result('a') }])).toEqual([
@@ -15,7 +15,7 @@ describe('Proposals', () => {
   });
 
   test("another leader's entry at the same index is no answer", () => {
-    const proposals = new Proposals();
+    const proposals = new PendingProposals();
     proposals.proposed(7, 3, 10);
     expect(proposals.applied(10, [{ index: 10, term: 4, result: result('b') }])).toEqual([
       { requestId: 7, kind: 'replaced' },
@@ -24,7 +24,7 @@ describe('Proposals', () => {
   });
 
   test('what was dropped is told once and answered never', () => {
-    const proposals = new Proposals();
+    const proposals = new PendingProposals();
     proposals.proposed(7, 3, 10);
     proposals.proposed(8, 3, 11);
     expect(proposals.dropped(11)).toEqual([8]);
@@ -34,12 +34,12 @@ describe('Proposals', () => {
   });
 
   test('entries of others are nobody here', () => {
-    const proposals = new Proposals();
+    const proposals = new PendingProposals();
     expect(proposals.applied(5, [{ index: 5, term: 1, result: result('d') }])).toEqual([]);
   });
 
   test('a read waits until its index is applied', () => {
-    const proposals = new Proposals();
+    const proposals = new PendingProposals();
     expect(proposals.addRead(1, 0)).toBe(true);
     expect(proposals.addRead(2, 4)).toBe(false);
     expect(proposals.addRead(3, 6)).toBe(false);

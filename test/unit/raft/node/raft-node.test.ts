@@ -68,7 +68,7 @@ class Played {
           close: async () => undefined,
         };
       },
-      tellHost: (reply) => this.answers.push(reply),
+      sendToHost: (reply) => this.answers.push(reply),
       endProcess: () => undefined,
     });
     this.node.onLog({

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import type { Introduction } from '../../../../src/raft/core/bootstrap/protocol.js';
-import { doubtfulAddresses, type Place, Surroundings } from '../../../../src/raft/node/surroundings.js';
+import type { PeerAnnouncement } from '../../../../src/raft/core/bootstrap/protocol.js';
+import { addressesToProbe, type IdentityCheckInput, MemberIdentityCheck } from '../../../../src/raft/node/surroundings.js';
 
 const SELF = { id: 'a', name: 'm1', address: '10.0.0.1:5060' };
 
-function place(more: Partial<Place> & { readonly known?: string } = {}): Place {
+function place(more: Partial<IdentityCheckInput> & { readonly known?: string } = {}): IdentityCheckInput {
   const member = { ...SELF, address: more.known ?? SELF.address };
   const configuration = { members: [member], voters: ['a'], outgoing: [], learners: [] };
   const stored = {
@@ -19,34 +19,34 @@ function place(more: Partial<Place> & { readonly known?: string } = {}): Place {
   return { self: SELF, listening: SELF.address, stored, replaced: [], quietMs: 0, ...more };
 }
 
-function introduction(id: string, address: string): Introduction {
+function introduction(id: string, address: string): PeerAnnouncement {
   const member = { id, name: `name-${id}`, address };
   return { member, standing: 'member', clusterId: 'other', peersDigest: undefined, features: 1 };
 }
 
 describe('addresses at which others look for a member', () => {
   test('are in doubt when it does not listen there', () => {
-    expect(doubtfulAddresses(place())).toEqual([]);
-    expect(doubtfulAddresses(place({ known: '10.0.0.9:5060' }))).toEqual(['10.0.0.9:5060']);
-    expect(doubtfulAddresses(place({ listening: '10.0.0.4:5060' }))).toEqual(['10.0.0.1:5060']);
+    expect(addressesToProbe(place())).toEqual([]);
+    expect(addressesToProbe(place({ known: '10.0.0.9:5060' }))).toEqual(['10.0.0.9:5060']);
+    expect(addressesToProbe(place({ listening: '10.0.0.4:5060' }))).toEqual(['10.0.0.1:5060']);
   });
 
   test('may lead to it all the same', async () => {
-    const surroundings = new Surroundings();
+    const surroundings = new MemberIdentityCheck();
     const looking = surroundings.look(place({ listening: '0.0.0.0:5060' }));
     surroundings.onTrouble({ address: SELF.address, code: 'self', detail: '' });
     expect(await looking).toBeUndefined();
   });
 
   test('are told of when nobody answers there', async () => {
-    const surroundings = new Surroundings();
+    const surroundings = new MemberIdentityCheck();
     const looking = surroundings.look(place({ listening: '10.0.0.4:5060' }));
     surroundings.onTrouble({ address: SELF.address, code: 'unreachable', detail: '' });
     expect(await looking).toBe(SELF.address);
   });
 
   test('are not those of another master', async () => {
-    const surroundings = new Surroundings();
+    const surroundings = new MemberIdentityCheck();
     const looking = surroundings.look(place({ listening: '10.0.0.4:5060' }));
     surroundings.onIntroduction(introduction('b', SELF.address));
     await expect(looking).rejects.toMatchObject({
@@ -56,14 +56,14 @@ describe('addresses at which others look for a member', () => {
   });
 
   test('are not those of another cluster', async () => {
-    const surroundings = new Surroundings();
+    const surroundings = new MemberIdentityCheck();
     const looking = surroundings.look(place({ listening: '10.0.0.4:5060' }));
     surroundings.onTrouble({ address: SELF.address, code: 'wrong-cluster', detail: '' });
     await expect(looking).rejects.toMatchObject({ message: expect.stringContaining('another cluster') });
   });
 
   test('may have been given to another master when it has moved', async () => {
-    const surroundings = new Surroundings();
+    const surroundings = new MemberIdentityCheck();
     const looking = surroundings.look(place({ known: '10.0.0.9:5060' }));
     surroundings.onIntroduction(introduction('b', '10.0.0.9:5060'));
     expect(await looking).toBeUndefined();
@@ -74,7 +74,7 @@ describe('a directory that was made from a snapshot', () => {
   const replaced = ['b', 'c', 'd'];
 
   test('does not begin while most of the old cluster lives', async () => {
-    const surroundings = new Surroundings();
+    const surroundings = new MemberIdentityCheck();
     const looking = surroundings.look(place({ replaced, quietMs: 60_000 }));
     for (const id of ['b', 'x', 'b', 'c']) surroundings.onForeigner(introduction(id, `${id}:5060`));
     await expect(looking).rejects.toMatchObject({
@@ -84,13 +84,13 @@ describe('a directory that was made from a snapshot', () => {
   });
 
   test('begins when the old cluster has no majority', async () => {
-    const surroundings = new Surroundings();
+    const surroundings = new MemberIdentityCheck();
     surroundings.onForeigner(introduction('b', 'b:5060'));
     expect(await surroundings.look(place({ replaced, quietMs: 1 }))).toBeUndefined();
   });
 
   test('looks around no more when it has led', async () => {
-    const surroundings = new Surroundings();
+    const surroundings = new MemberIdentityCheck();
     for (const id of replaced) surroundings.onForeigner(introduction(id, `${id}:5060`));
     const { stored } = place();
     expect(await surroundings.look(place({ replaced, stored: { ...stored, lastIndex: 10 } }))).toBeUndefined();

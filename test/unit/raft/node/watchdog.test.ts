@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { END_AFTER_MS, PING_INTERVAL_MS, RESIGN_AFTER_MS, Watchdog } from '../../../../src/raft/node/watchdog.js';
+import { EXIT_AFTER_MS, PING_INTERVAL_MS, RESIGN_AFTER_MS, Watchdog } from '../../../../src/raft/node/watchdog.js';
 
 const START_MS = 1_000;
 
@@ -21,15 +21,15 @@ describe('Watchdog', () => {
   test('resigns once after the silence allowed, and ends the process later', () => {
     const dog = new Watchdog(START_MS);
     expect(run(dog, 500, RESIGN_AFTER_MS - 500)).toEqual([]);
-    expect(run(dog, RESIGN_AFTER_MS, END_AFTER_MS - 500)).toEqual(['resign']);
-    expect(run(dog, END_AFTER_MS, END_AFTER_MS)).toEqual(['end']);
+    expect(run(dog, RESIGN_AFTER_MS, EXIT_AFTER_MS - 500)).toEqual(['resign']);
+    expect(run(dog, EXIT_AFTER_MS, EXIT_AFTER_MS)).toEqual(['end']);
   });
 
   test('the only voter stays in office until there is another, and its process ends all the same', () => {
     const dog = new Watchdog(START_MS);
     expect(run(dog, 500, 2 * RESIGN_AFTER_MS, true)).toEqual([]);
-    expect(run(dog, 2 * RESIGN_AFTER_MS + 500, END_AFTER_MS - 500)).toEqual(['resign']);
-    expect(run(new Watchdog(START_MS), 500, END_AFTER_MS, true)).toEqual(['end']);
+    expect(run(dog, 2 * RESIGN_AFTER_MS + 500, EXIT_AFTER_MS - 500)).toEqual(['resign']);
+    expect(run(new Watchdog(START_MS), 500, EXIT_AFTER_MS, true)).toEqual(['end']);
   });
 
   test('an answer restores the member, however late it is', () => {

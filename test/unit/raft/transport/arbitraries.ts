@@ -1,6 +1,6 @@
 /** Everything that members can say to each other, made by fast-check. */
 import fc from 'fast-check';
-import type { BootstrapMessage, Introduction } from '../../../../src/raft/core/bootstrap/protocol.js';
+import type { BootstrapMessage, PeerAnnouncement } from '../../../../src/raft/core/bootstrap/protocol.js';
 import type { Configuration } from '../../../../src/raft/core/configuration.js';
 import type { Entry, EntryBody, Message } from '../../../../src/raft/core/protocol.js';
 
@@ -131,7 +131,7 @@ export const bootstrapMessages: fc.Arbitrary<BootstrapMessage> = fc.oneof(
     .map((message) => ({ kind: 'refuse' as const, ...message })),
 );
 
-export const introductions: fc.Arbitrary<Introduction> = fc
+export const introductions: fc.Arbitrary<PeerAnnouncement> = fc
   .record({
     member: fc.record({ id: fc.string({ minLength: 1, maxLength: 40 }), name: text, address: text }),
     standing: fc.constantFrom('empty', 'promised', 'member'),

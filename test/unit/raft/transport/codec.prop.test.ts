@@ -8,7 +8,7 @@ import {
   decodePeerRecord,
   encodeBootstrap,
   encodeHello,
-  encodeIntroduction,
+  encodeAnnouncement,
 } from '../../../../src/raft/transport/peer-codec.js';
 import { decodeProtobuf, encodeProtobuf } from '../../../../src/wire/codec.js';
 import { PeerRecord } from '../../../../src/wire/gen/mesoctl-peer.js';
@@ -62,7 +62,7 @@ describe('round trips', () => {
     fc.assert(
       fc.property(bootstrapMessages, introductions, fc.uint8Array(), (message, introduction, credential) => {
         expect(decodePeerRecord(payload(encodeBootstrap(message)), ENDS)).toEqual({ kind: 'bootstrap', message });
-        const again = decodePeerRecord(payload(encodeIntroduction(introduction)), ENDS);
+        const again = decodePeerRecord(payload(encodeAnnouncement(introduction)), ENDS);
         expect(again).toEqual({ kind: 'introduction', introduction });
         const hello = {
           minVersion: 1,

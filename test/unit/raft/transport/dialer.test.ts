@@ -32,7 +32,7 @@ test('a sign of life of the peer ends a long wait', async () => {
   const { address } = await listenRaw(() => undefined);
   const { dialer, seen } = dialerTo(address);
   for (let i = 0; i < 40; i++) dialer.again('bad');
-  dialer.hurry();
+  dialer.retryNow();
   await until('the attempt', () => seen.length > 0);
   expect(seen).toEqual(['connected']);
 });
@@ -43,7 +43,7 @@ test('it does not end the wait after a refusal, nor of a member that dialled its
   refused.dialer.again('hopeless');
   const self = dialerTo(address);
   self.dialer.again('self');
-  for (const { dialer } of [refused, self]) dialer.hurry();
+  for (const { dialer } of [refused, self]) dialer.retryNow();
   const other = dialerTo(address);
   other.dialer.again('good');
   await until('one that is armed later', () => other.seen.length > 0);

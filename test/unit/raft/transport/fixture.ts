@@ -2,11 +2,11 @@
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { isRejection } from '../../../../src/base/rejection.js';
-import type { BootstrapMessage, Introduction } from '../../../../src/raft/core/bootstrap/protocol.js';
+import type { BootstrapMessage, PeerAnnouncement } from '../../../../src/raft/core/bootstrap/protocol.js';
 import type { Message } from '../../../../src/raft/core/protocol.js';
 import { encodePeerRecord } from '../../../../src/raft/transport/message-codec.js';
 import { PeerTransport } from '../../../../src/raft/transport/peer-transport.js';
-import type { TransportLimits, TransportOptions, TransportTrouble } from '../../../../src/raft/transport/transport.js';
+import type { TransportLimits, TransportOptions, PeerTransportFailure } from '../../../../src/raft/transport/transport.js';
 import { decodeProtobuf } from '../../../../src/wire/codec.js';
 import { type Hello, PeerRecord } from '../../../../src/wire/gen/mesoctl-peer.js';
 import { RecordDecoder } from '../../../../src/wire/recordio.js';
@@ -21,7 +21,7 @@ export const QUICK: Partial<TransportLimits> = {
 
 export interface MemberOptions {
   readonly id?: string;
-  readonly introduction?: Partial<Introduction>;
+  readonly introduction?: Partial<PeerAnnouncement>;
   readonly credential?: Uint8Array;
   readonly limits?: Partial<TransportLimits>;
   readonly port?: number;
@@ -31,14 +31,14 @@ export interface MemberOptions {
 const opened: { close(): Promise<unknown> }[] = [];
 
 export class TestMember {
-  readonly introductions: Introduction[] = [];
+  readonly introductions: PeerAnnouncement[] = [];
   readonly messages: Message[] = [];
-  readonly bootstrap: { readonly from: Introduction; readonly message: BootstrapMessage }[] = [];
+  readonly bootstrap: { readonly from: PeerAnnouncement; readonly message: BootstrapMessage }[] = [];
   readonly disconnected: string[] = [];
-  readonly foreigners: Introduction[] = [];
-  readonly troubles: TransportTrouble[] = [];
+  readonly foreigners: PeerAnnouncement[] = [];
+  readonly troubles: PeerTransportFailure[] = [];
   readonly transport: PeerTransport;
-  introduction: Introduction;
+  introduction: PeerAnnouncement;
   address = '';
   port = 0;
 
@@ -62,8 +62,8 @@ export class TestMember {
         onMessage: (message) => this.messages.push(message),
         onBootstrapMessage: (from, message) => this.bootstrap.push({ from, message }),
         onDisconnected: (gone) => this.disconnected.push(gone),
-        onForeigner: (introduction) => this.foreigners.push(introduction),
-        onTrouble: (trouble) => this.troubles.push(trouble),
+        onOtherCluster: (introduction) => this.foreigners.push(introduction),
+        onConnectionError: (trouble) => this.troubles.push(trouble),
       },
     });
     this.transport.introduce(this.introduction);
@@ -77,7 +77,7 @@ export class TestMember {
     return this;
   }
 
-  introduce(change: Partial<Introduction>): void {
+  introduce(change: Partial<PeerAnnouncement>): void {
     this.introduction = { ...this.introduction, ...change };
     this.transport.introduce(this.introduction);
   }

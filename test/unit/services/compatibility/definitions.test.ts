@@ -2,10 +2,10 @@
 import { describe, expect, it } from 'vitest';
 import { present } from '../../../../src/base/assert.js';
 import { readDefinitions } from '../../../../src/cli/app/definition-files.js';
-import { findDefinitions } from '../../../../src/cli/import/found-definitions.js';
-import { planOf } from '../../../../src/cli/import/import-plan.js';
+import { extractDefinitions } from '../../../../src/cli/import/found-definitions.js';
+import { planImport } from '../../../../src/cli/import/import-plan.js';
 import { needsNewTasks } from '../../../../src/services/core/configuration.js';
-import { isMetBy } from '../../../../src/services/placement/fixed-constraints.js';
+import { valueMeetsConstraint } from '../../../../src/services/placement/fixed-constraints.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import type { ReadAppOptions } from '../../../../src/services/spec/read-app.js';
 import { readGroup } from '../../../../src/services/spec/read-group.js';
@@ -63,7 +63,7 @@ describe('groups', () => {
 
   it('resolves a relative dependency against the group itself in files and imports', () => {
     expect(readDefinitions(JSON.stringify(product), 'f')[0]?.json).toMatchObject(resolved);
-    expect(findDefinitions(product, 'f')[0]).toMatchObject(resolved);
+    expect(extractDefinitions(product, 'f')[0]).toMatchObject(resolved);
   });
 
   it('warns about a dependency that was probably meant as a sibling', () => {
@@ -178,7 +178,7 @@ describe('Java patterns in LIKE', () => {
     ['\\p{Alpha}+[\\p{Digit}-]', 'rack1', '11'],
   ])('%s matches %s and not %s', (pattern, good, bad) => {
     const constraint = present(read(app({ constraints: [['kind', 'LIKE', pattern]] })).constraints[0], 'it has one');
-    expect([isMetBy(constraint, good), isMetBy(constraint, bad)]).toEqual([true, false]);
+    expect([valueMeetsConstraint(constraint, good), valueMeetsConstraint(constraint, bad)]).toEqual([true, false]);
   });
 
   it.each(['(a)\\1', 'a++', 'a(?!b).', '(?!a', '(?!a)*b'])('refuses %s and names what is unsupported', (pattern) => {
@@ -237,7 +237,7 @@ describe('warnings', () => {
     expect([status, headers.get('warning')]).toEqual([201, expect.stringContaining(`299 - "${key}: `)]);
     expect(fileWarnings(json)).toEqual([expect.stringMatching(`^web.json line 1, column \\d+: ${key}: `)]);
     const cluster = { apps: [], groups: [], jobs: [], defaultUser: 'root', nowMs: 0 };
-    expect(findDefinitions(json, 'f').flatMap((found) => planOf(found, cluster).notes)).toContainEqual(
+    expect(extractDefinitions(json, 'f').flatMap((found) => planImport(found, cluster).notes)).toContainEqual(
       expect.stringContaining(key),
     );
   });

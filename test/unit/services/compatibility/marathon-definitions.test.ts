@@ -2,10 +2,10 @@
 import { describe, expect, it } from 'vitest';
 import { present } from '../../../../src/base/assert.js';
 import { taskEnvironment } from '../../../../src/daemon/agent/shell/task-environment.js';
-import { sent } from '../../../../src/services/spec/app-shape.js';
+import { appRequestSchema } from '../../../../src/services/spec/app-shape.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
-import { sentPod } from '../../../../src/services/spec/pod-shape.js';
-import { readGroup, sentGroup } from '../../../../src/services/spec/read-group.js';
+import { podRequestSchema } from '../../../../src/services/spec/pod-shape.js';
+import { readGroup, groupRequestSchema } from '../../../../src/services/spec/read-group.js';
 import { readAppOrPod } from '../../../../src/services/spec/read-pod.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
 import { checkKeys, type Outcome } from './check-keys.js';
@@ -36,9 +36,9 @@ function submitGroup(json: Json): Outcome {
   return { warnings, effect: [specs.map(launch), new Timeline().deploy(specs, groups).run(4).events] };
 }
 
-describe('app keys', () => checkKeys(sent, APP_KEYS, submit));
-describe('pod keys', () => checkKeys(sentPod, POD_KEYS, submit));
-describe('group keys', () => checkKeys(sentGroup, GROUP_KEYS, submitGroup));
+describe('app keys', () => checkKeys(appRequestSchema, APP_KEYS, submit));
+describe('pod keys', () => checkKeys(podRequestSchema, POD_KEYS, submit));
+describe('group keys', () => checkKeys(groupRequestSchema, GROUP_KEYS, submitGroup));
 
 it.each(REFUSED_VALUES)('refuses $name', async ({ example }) => {
   expect(await submit(example)).toEqual({ errors: [expect.anything()] });

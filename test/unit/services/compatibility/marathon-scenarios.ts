@@ -5,10 +5,10 @@ import type { AddressInfo } from 'node:net';
 import { vi } from 'vitest';
 import { present } from '../../../../src/base/assert.js';
 import type { ProbeResult, ProbeTarget } from '../../../../src/services/core/protocol.js';
-import { giveServicePorts, servicePortsOf } from '../../../../src/services/placement/service-ports.js';
+import { assignServicePorts, servicePortsOf } from '../../../../src/services/placement/service-ports.js';
 import { Prober } from '../../../../src/services/shell/prober.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
-import type { GroupNote } from '../../../../src/services/spec/read-group.js';
+import type { GroupSettings } from '../../../../src/services/spec/read-group.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 import { World } from '../../../sim/services/world.js';
 import { silentLogger } from '../../http/fixture.js';
@@ -44,7 +44,7 @@ export class Timeline {
     for (const id of ['a', 'b']) this.world.cluster.addAgent(id, 100);
   }
 
-  deploy(specs: readonly AppSpec[], groups: readonly GroupNote[] = []): this {
+  deploy(specs: readonly AppSpec[], groups: readonly GroupSettings[] = []): this {
     const apps = specs.map((spec) => ({
       id: spec.id,
       spec,
@@ -120,5 +120,5 @@ export const SCENARIOS: Readonly<Record<string, (spec: AppSpec) => unknown>> = {
       .deploy([spec])
       .run(15).events,
   // A service port has no effect on the task. It is only assigned, and published for load balancers.
-  'service ports': (spec) => servicePortsOf(giveServicePorts(spec, undefined, new Set(), { next: () => 0 }) as AppSpec),
+  'service ports': (spec) => servicePortsOf(assignServicePorts(spec, undefined, new Set(), { next: () => 0 }) as AppSpec),
 };

@@ -5,13 +5,13 @@ import { connect } from 'node:net';
 import { type Answer, type DecodedPacket, decode, encode, type Packet, type RecordType } from 'dns-packet';
 import { seededRandom } from '../../../../src/base/random.js';
 import { answerQuery } from '../../../../src/services/dns/answer.js';
-import type { Transport } from '../../../../src/services/dns/message.js';
-import type { NamedTask } from '../../../../src/services/dns/named-task.js';
+import type { DnsTransport } from '../../../../src/services/dns/message.js';
+import type { DnsTask } from '../../../../src/services/dns/named-task.js';
 import { Zone } from '../../../../src/services/dns/zone.js';
 
 export type Replied = DecodedPacket & { readonly rcode: string };
 
-export function zoneOf(tasks: readonly Partial<NamedTask>[] = [], random = seededRandom(1)): Zone {
+export function zoneOf(tasks: readonly Partial<DnsTask>[] = [], random = seededRandom(1)): Zone {
   const zone = new Zone(random);
   const leader = { ips: ['10.0.0.2'], port: 5050 };
   zone.masters = { all: [{ ips: ['10.0.0.1'], port: 5050 }, leader], leader };
@@ -26,7 +26,7 @@ export function zoneOf(tasks: readonly Partial<NamedTask>[] = [], random = seede
 }
 
 /** Of app /a/b, with a port "http". */
-export function taskOf(more: Partial<NamedTask> = {}): NamedTask {
+export function taskOf(more: Partial<DnsTask> = {}): DnsTask {
   const ports = [{ name: 'http', number: 31_000, protocols: ['tcp'], isOfAgent: true }] as const;
   return { id: 't', name: 'b.a', agentId: 'c-S9', addresses: [], ports, ...more };
 }
@@ -35,7 +35,7 @@ export function queryOf(name: string, type = 'A', more: Packet = {}): Buffer {
   return encode({ type: 'query', id: 7, questions: [{ name, type: type as RecordType }], ...more });
 }
 
-export function replyTo(zone: Zone, query: Buffer, transport: Transport = 'udp'): Replied {
+export function replyTo(zone: Zone, query: Buffer, transport: DnsTransport = 'udp'): Replied {
   return decode(answerQuery(zone, query, transport) ?? Buffer.alloc(0)) as Replied;
 }
 

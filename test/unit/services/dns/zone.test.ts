@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { seededRandom } from '../../../../src/base/random.js';
-import { markOf } from '../../../../src/services/dns/labels.js';
-import type { Transport } from '../../../../src/services/dns/message.js';
+import { instanceSuffixOf } from '../../../../src/services/dns/labels.js';
+import type { DnsTransport } from '../../../../src/services/dns/message.js';
 import { Zone } from '../../../../src/services/dns/zone.js';
 import { labelOf } from '../../../../src/services/spec/dns-label.js';
 import { ask, queryOf, replyTo, taskOf, zoneOf } from './fixture.js';
@@ -153,13 +153,13 @@ test('a question looks at as many tasks as its answer takes, however many there 
   };
   const zone = zoneOf([{ name: 'small' }], { next });
   for (let i = 0; i < 10_000; i++) zone.tasks.change({ key: `k${i}`, task: taskOf({ id: `big${i}` }) });
-  const costOf = (name: string, type: string, transport: Transport = 'udp') => {
+  const costOf = (name: string, type: string, transport: DnsTransport = 'udp') => {
     drawn = 0;
     expect(replyTo(zone, queryOf(`${name}.marathon.mesos`, type), transport).answers).not.toEqual([]);
     return drawn;
   };
   expect(costOf('small', 'A')).toBe(1);
-  expect(costOf(`b-a-${markOf('big5', 'c-S9')}`, 'A')).toBe(0);
+  expect(costOf(`b-a-${instanceSuffixOf('big5', 'c-S9')}`, 'A')).toBe(0);
   expect(costOf('_b-a._tcp', 'SRV')).toBeLessThan(12);
   expect(costOf('b-a', 'A')).toBe(257);
   expect(costOf('b-a', 'A', 'tcp')).toBe(4_000);

@@ -10,16 +10,16 @@ import type {
   Rollout,
   TaskFailure,
 } from '../../../../src/services/core/model.js';
-import type { Answer, Change, Told } from '../../../../src/services/core/protocol.js';
-import type { SeenReservation, ServicesView, Wait } from '../../../../src/services/core/view.js';
-import type { Job, JobAnswer, JobChange, Run } from '../../../../src/services/jobs/protocol.js';
-import type { Services } from '../../../../src/services/shell/services.js';
+import type { AppChangeResult, ServicesChange, PublishedEvent } from '../../../../src/services/core/protocol.js';
+import type { ReservationStatus, ServicesView, LaunchQueueStatus } from '../../../../src/services/core/view.js';
+import type { Job, JobChangeResult, JobChange, Run } from '../../../../src/services/jobs/protocol.js';
+import type { ActiveScheduler } from '../../../../src/services/shell/services.js';
 import { readApp } from '../../../../src/services/spec/read-app.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
 
 const BEGAN_MS = Date.parse('2026-01-02T10:00:00.000Z');
 
-export class FakeServices implements Services {
+export class FakeServices implements ActiveScheduler {
   readonly apps = new Map<string, App>();
   readonly groups = new Map<string, Group>();
   readonly archive = new Map<string, ArchiveEntry>();
@@ -27,18 +27,18 @@ export class FakeServices implements Services {
   readonly instances = new Map<string, Map<string, Instance>>();
   readonly versions = new Map<string, App[]>();
   readonly failures = new Map<string, TaskFailure>();
-  readonly waits = new Map<string, Wait>();
-  readonly reservations: SeenReservation[] = [];
+  readonly waits = new Map<string, LaunchQueueStatus>();
+  readonly reservations: ReservationStatus[] = [];
   readonly rollouts = new Map<string, Rollout>();
   readonly revisions = new Map<string, number>();
   readonly runs = new Map<string, Run[]>();
   readonly jobs = { jobs: new Map<string, Job>(), runsOf: (id: string): readonly Run[] => this.runs.get(id) ?? [] };
   /** All that was asked, in order. */
-  readonly asked: { readonly change: Change; readonly by: ChangeNote }[] = [];
+  readonly asked: { readonly change: ServicesChange; readonly by: ChangeNote }[] = [];
   readonly jobsAsked: JobChange[] = [];
   /** Given instead of what would be said, one for each change. */
-  readonly answers: Answer[] = [];
-  readonly listeners = new Set<(event: Told) => void>();
+  readonly answers: AppChangeResult[] = [];
+  readonly listeners = new Set<(event: PublishedEvent) => void>();
   isLoaded = true;
   isProberCutOff = false;
   archiveStart: string | undefined;
@@ -78,7 +78,7 @@ export class FakeServices implements Services {
     };
   }
 
-  async ask(change: Change, by: ChangeNote): Promise<Answer> {
+  async ask(change: ServicesChange, by: ChangeNote): Promise<AppChangeResult> {
     this.asked.push({ change, by });
     const given = this.answers.shift();
     if (given !== undefined) return given;
@@ -93,7 +93,7 @@ export class FakeServices implements Services {
     return { type: 'deployed', deploymentId: randomUUID(), version };
   }
 
-  async askJobs(change: JobChange): Promise<JobAnswer> {
+  async askJobs(change: JobChange): Promise<JobChangeResult> {
     this.jobsAsked.push(change);
     const { jobs } = this.jobs;
     if (change.type === 'put-job') {
@@ -135,7 +135,7 @@ export class FakeServices implements Services {
     return run;
   }
 
-  onTold(listener: (event: Told) => void): () => void {
+  onPublished(listener: (event: PublishedEvent) => void): () => void {
     this.listeners.add(listener);
     return () => this.listeners.delete(listener);
   }

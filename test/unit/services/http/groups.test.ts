@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { MAX_OLDER } from '../../../../src/services/core/history.js';
+import { MAX_PREVIOUS_VERSIONS } from '../../../../src/services/core/history.js';
 import { startPort } from './fixture.js';
 
 it('creates, shows, changes and deletes a tree of apps', async () => {
@@ -64,7 +64,7 @@ it('does not take an app whose old versions are forgotten for one that was creat
   const port = await startPort();
   port.services.run({ id: '/shop/busy', cmd: 'x' });
   const { version } = port.services.run({ id: '/shop/web', cmd: 'x' });
-  for (let i = 0; i <= MAX_OLDER; i++) port.services.run({ id: '/shop/busy', cmd: 'x', instances: i });
+  for (let i = 0; i <= MAX_PREVIOUS_VERSIONS; i++) port.services.run({ id: '/shop/busy', cmd: 'x', instances: i });
   port.services.versions.get('/shop/busy')?.pop();
   const { json, status } = await port.ask('PUT', '/v2/groups/shop', { version });
   expect([status, json.message]).toEqual([409, expect.stringContaining('the state of /shop/busy at that version')]);

@@ -1,7 +1,7 @@
 /** Metronome's keys and routes have the meaning that its source gives them. The port and the core are real, and the clock is virtual. */
 import { describe, expect, it } from 'vitest';
 import { present } from '../../../../src/base/assert.js';
-import { findDefinitions } from '../../../../src/cli/import/found-definitions.js';
+import { extractDefinitions } from '../../../../src/cli/import/found-definitions.js';
 import { demandOf } from '../../../../src/services/jobs/run-demand.js';
 import { nextDue } from '../../../../src/services/jobs/schedule/next-due.js';
 import { environmentOf } from '../../../../src/services/placement/task-environment.js';
@@ -135,7 +135,7 @@ describe('cron patterns', () => {
   ])('an import keeps the days of a job from %s %s', async (method, path, expected) => {
     const [source, target] = [await start(), await start()];
     await source.ask(method, path, scheduled('0 9 1-7 * 1'));
-    const [found] = findDefinitions((await source.ask('GET', '/v1/jobs')).json, 'source');
+    const [found] = extractDefinitions((await source.ask('GET', '/v1/jobs')).json, 'source');
     await target.ask('PUT', OWN, found?.kind === 'job' && found.json);
     expect([source.nextTimes(), target.nextTimes()]).toEqual([expected, expected]);
   });

@@ -3,7 +3,7 @@ import { expect, it, vi } from 'vitest';
 import { Router } from '../../../../src/http/router.js';
 import { MARATHON_PATHS } from '../../../../src/services/http/marathon/marathon-api.js';
 import { METRONOME_PATHS } from '../../../../src/services/http/metronome/metronome-api.js';
-import { OWN_PATHS } from '../../../../src/services/http/own-api.js';
+import { EXTENSION_PATHS } from '../../../../src/services/http/own-api.js';
 import { probesOfServices } from '../../../services/permission-probes.js';
 import { startPort } from './fixture.js';
 
@@ -20,7 +20,7 @@ it('has a permission probe for every top-level route of the services', async () 
 
 it.each([
   ['/v2/', MARATHON_PATHS],
-  ['/mesoctl/v1/', OWN_PATHS],
+  ['/mesoctl/v1/', EXTENSION_PATHS],
   ['/', METRONOME_PATHS],
 ] as const)('has a permission probe for every route below %s', (base, table) => {
   const patterns = table.map(([pattern]) => pattern);

@@ -3,12 +3,12 @@ import { describe, expect, it } from 'vitest';
 import { isRejection, reject } from '../../../../src/base/rejection.js';
 import { systemClock } from '../../../../src/base/system/clock.js';
 import { Auditor } from '../../../../src/http/audit/auditor.js';
-import { Unproven } from '../../../../src/http/authenticator.js';
+import { AuthenticationFailure } from '../../../../src/http/authenticator.js';
 import type { Caller } from '../../../../src/security/caller.js';
 import { parseAcls } from '../../../../src/security/rules/acls.js';
 import { createApprover } from '../../../../src/security/rules/create-approver.js';
 import type { Deployment } from '../../../../src/services/core/model.js';
-import type { SeenReservation } from '../../../../src/services/core/view.js';
+import type { ReservationStatus } from '../../../../src/services/core/view.js';
 import { startPort } from './fixture.js';
 
 const ANY = { type: 'ANY' };
@@ -34,7 +34,7 @@ async function start({ acls: written = {}, forbidsRoot = false }: { acls?: objec
       authenticate: ({ authorization: principal = '' }) =>
         accounts.has(principal)
           ? { proof: 'token', principal, ...accounts.get(principal) }
-          : new Unproven(reject('unauthenticated', 'unknown'), {}),
+          : new AuthenticationFailure(reject('unauthenticated', 'unknown'), {}),
       onAccountsChanged: (listener) => {
         notify = listener;
       },
@@ -221,7 +221,7 @@ describe('--acls', () => {
       role: 'a',
       state: 'created',
       place,
-    } as SeenReservation);
+    } as ReservationStatus);
     const original = { '/shop/db': null };
     services.deployments.set('d', { id: 'd', affectedApps: ['/shop/db'], original } as unknown as Deployment);
     return { ...started, task: `/v2/apps/shop/db/tasks/${instanceId}` };

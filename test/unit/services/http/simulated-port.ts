@@ -1,7 +1,7 @@
 /** The real HTTP port, core and placement over one simulated agent, in virtual time. */
 import { type Instance, taskIdsOf } from '../../../../src/services/core/model.js';
-import type { ProbeResult, Told } from '../../../../src/services/core/protocol.js';
-import { Desk } from '../../../../src/services/shell/desk.js';
+import type { ProbeResult, PublishedEvent } from '../../../../src/services/core/protocol.js';
+import { RequestDispatcher } from '../../../../src/services/shell/desk.js';
 import type { TaskState } from '../../../../src/wire/gen/mesos.js';
 import { ROLE } from '../../../sim/services/reserving-cluster.js';
 import { ResidentWorld } from '../../../sim/services/resident-world.js';
@@ -21,14 +21,14 @@ export const POD = {
 };
 
 export async function startSimulatedPort() {
-  const events: Told[] = [];
+  const events: PublishedEvent[] = [];
   const world = new ResidentWorld({
     onEffect: (effect) => {
       if (effect.kind === 'answer') void desk.answer(effect);
       if (effect.kind === 'tell' && !effect.event.isOurs) events.push(effect.event);
     },
   });
-  const desk: Desk = new Desk({
+  const desk: RequestDispatcher = new RequestDispatcher({
     machine: world.core,
     listedRoles: () => undefined,
     post: (event) => {

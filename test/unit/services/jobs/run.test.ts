@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { hearOf, newRun, placeRun } from '../../../../src/services/jobs/run.js';
+import { applyRunStatus, newRun, placeRun } from '../../../../src/services/jobs/run.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 import { jobSpec } from '../../../sim/services/job-world.js';
 
@@ -21,12 +21,12 @@ describe('the end of a task, with no retries', () => {
     ['TASK_KILLED', undefined, 'failed', 'failed'],
     ['TASK_FINISHED', 'REASON_RECONCILIATION', 'succeeded', 'succeeded'],
   ])('%s (%s): %s before its agent has told of it, %s after', (state, reason, before, after) => {
-    const seen = hearOf(placed, status('TASK_STARTING'), 20);
-    expect([placed, seen].map((run) => hearOf(run, status(state, reason), 30).state)).toEqual([before, after]);
+    const seen = applyRunStatus(placed, status('TASK_STARTING'), 20);
+    expect([placed, seen].map((run) => applyRunStatus(run, status(state, reason), 30).state)).toEqual([before, after]);
   });
 
   it('makes another task only with another id', () => {
-    const again = hearOf(placed, status('TASK_DROPPED'), 30);
+    const again = applyRunStatus(placed, status('TASK_DROPPED'), 30);
     expect([placed.taskId, again.taskId, again.attempt]).toEqual([
       'report.20260101T010000Z.1',
       'report.20260101T010000Z.2',
@@ -35,7 +35,7 @@ describe('the end of a task, with no retries', () => {
   });
 
   it('is not what a master says that has not heard of its agent', () => {
-    expect(hearOf(placed, status('TASK_STAGING'), 20)).toBe(placed);
-    expect(hearOf(placed, status('TASK_UNREACHABLE'), 20)).toBe(placed);
+    expect(applyRunStatus(placed, status('TASK_STAGING'), 20)).toBe(placed);
+    expect(applyRunStatus(placed, status('TASK_UNREACHABLE'), 20)).toBe(placed);
   });
 });

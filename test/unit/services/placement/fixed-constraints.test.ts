@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { isMet } from '../../../../src/services/placement/fixed-constraints.js';
+import { agentMeetsConstraint } from '../../../../src/services/placement/fixed-constraints.js';
 import type { Constraint } from '../../../../src/services/spec/app-spec.js';
 import { attributesOf } from './small-cluster.js';
 
@@ -34,16 +34,16 @@ describe('constraints on the agent alone', () => {
     [['rack', 'LIKE', '('], false],
     [['rack', 'UNLIKE', '('], false],
   ])('%j: %s', (constraint, expected) => {
-    expect(isMet(constraint, spot)).toBe(expected);
+    expect(agentMeetsConstraint(constraint, spot)).toBe(expected);
   });
 
   it('an agent without the attribute meets only UNLIKE', () => {
     const operators = ['LIKE', 'IS', 'CLUSTER', 'UNLIKE'] as const;
-    expect(operators.filter((operator) => isMet(['gpu', operator, 'x'], spot))).toEqual(['UNLIKE']);
+    expect(operators.filter((operator) => agentMeetsConstraint(['gpu', operator, 'x'], spot))).toEqual(['UNLIKE']);
   });
 
   it('a pattern that makes others try for ever is answered', () => {
     const long = { host: `${'a'.repeat(10_000)}b`, attributes: [] };
-    expect(isMet(['hostname', 'LIKE', '(a+)+$'], long)).toBe(false);
+    expect(agentMeetsConstraint(['hostname', 'LIKE', '(a+)+$'], long)).toBe(false);
   });
 });

@@ -1,22 +1,22 @@
 import { describe, expect, it } from 'vitest';
-import type { PassResult } from '../../../../src/services/placement/placement.js';
+import type { PlacementResult } from '../../../../src/services/placement/placement.js';
 import type { AppSpec, Constraint } from '../../../../src/services/spec/app-spec.js';
 import { appSpec, demandOf, factsOf, matchOffers, offerOf, passInput, threeOffers } from './small-cluster.js';
 
 /** How many went to each agent: "a2:2 a3:1". */
-function spread({ placed }: PassResult): string {
+function spread({ placed }: PlacementResult): string {
   const counts = new Map<string, number>();
   for (const { place } of placed) counts.set(place.agentId, (counts.get(place.agentId) ?? 0) + 1);
   const texts = [...counts].map(([agent, count]) => `${agent}:${count}`);
   return texts.sort().join(' ');
 }
 
-function placedOf({ placed }: PassResult, id: string): number {
+function placedOf({ placed }: PlacementResult, id: string): number {
   return placed.filter(({ demandId }) => demandId === id).length;
 }
 
 /** Reasons that some offers met. */
-function declinedBy(result: PassResult, id = '/w'): Record<string, number> {
+function declinedBy(result: PlacementResult, id = '/w'): Record<string, number> {
   const rejects = result.rejects.get(id) ?? [];
   return Object.fromEntries(rejects.flatMap(({ declined, reason }) => (declined > 0 ? [[reason, declined]] : [])));
 }

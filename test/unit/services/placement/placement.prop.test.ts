@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../src/base/random.js';
 import { CountedConstraints } from '../../../../src/services/placement/counted-constraints.js';
 import { matchInSlices } from '../../../../src/services/placement/match-offers.js';
-import type { Demand, PassResult, PlacedTask } from '../../../../src/services/placement/placement.js';
+import type { PlacementDemand, PlacementResult, PlacedTask } from '../../../../src/services/placement/placement.js';
 import type { Constraint } from '../../../../src/services/spec/app-spec.js';
 import { appSpec, demandOf, factsOf, matchOffers, offerOf, passInput } from './small-cluster.js';
 
@@ -29,7 +29,7 @@ const cluster = fc.record({
 });
 type Cluster = typeof cluster extends fc.Arbitrary<infer T> ? T : never;
 
-function demandsOf({ apps }: Cluster): Demand[] {
+function demandsOf({ apps }: Cluster): PlacementDemand[] {
   return apps.map(({ constraints, count, cpus, ports }, i) => {
     const portDefinitions = Array.from({ length: ports }, () => ({ port: 0, protocol: 'tcp' as const }));
     return demandOf(appSpec({ id: `/app-${i}`, constraints, cpus, portDefinitions, instances: count }), count);
@@ -41,7 +41,7 @@ function offersOf({ racks }: Cluster) {
 }
 
 /** What holds of all that is placed, whoever asked and in however many passes. */
-function expectLegal(placed: readonly PlacedTask[], demands: readonly Demand[]): void {
+function expectLegal(placed: readonly PlacedTask[], demands: readonly PlacementDemand[]): void {
   for (const agent of new Set(placed.map(({ place }) => place.agentId))) {
     const tasks = placed.filter(({ place }) => place.agentId === agent);
     const cpus = tasks.reduce(
@@ -68,7 +68,7 @@ function expectLegal(placed: readonly PlacedTask[], demands: readonly Demand[]):
 }
 
 /** As the core asks again: with what it placed, and who is left. */
-function afterwards(demands: readonly Demand[], { placed }: PassResult): Demand[] {
+function afterwards(demands: readonly PlacementDemand[], { placed }: PlacementResult): PlacementDemand[] {
   return demands.map((demand) => {
     const own = placed.filter(({ demandId }) => demandId === demand.id);
     const done = new Set(own.map(({ taskId }) => taskId));

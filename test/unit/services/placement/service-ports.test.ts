@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../src/base/random.js';
 import { isRejection } from '../../../../src/base/rejection.js';
-import { giveServicePorts, servicePortsOf } from '../../../../src/services/placement/service-ports.js';
+import { assignServicePorts, servicePortsOf } from '../../../../src/services/placement/service-ports.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import { appSpec } from './small-cluster.js';
 
@@ -10,7 +10,7 @@ const withPorts = (...ports: number[]) =>
   appSpec({ portDefinitions: ports.map((port) => ({ port, protocol: 'tcp' as const })) });
 
 function given(spec: AppSpec, previous?: AppSpec, taken: Iterable<number> = []): readonly number[] {
-  const result = giveServicePorts(spec, previous, new Set(taken), random);
+  const result = assignServicePorts(spec, previous, new Set(taken), random);
   if (isRejection(result)) throw new Error(result.message);
   return servicePortsOf(result);
 }
@@ -42,7 +42,7 @@ describe('service ports', () => {
   it('end: what needs more than there are is refused', () => {
     const all = Array.from({ length: 10_001 }, () => 0);
     expect(new Set(given(withPorts(...all))).size).toBe(10_001);
-    const refused = giveServicePorts(withPorts(...all, 0), undefined, new Set(), random);
+    const refused = assignServicePorts(withPorts(...all, 0), undefined, new Set(), random);
     expect(isRejection(refused) && refused.message).toMatch(/needs 10002 service ports, and 10001 from 10000 to 20000/);
   });
 });

@@ -2,9 +2,9 @@
 import { seededRandom } from '../../../../src/base/random.js';
 import { isRejection } from '../../../../src/base/rejection.js';
 import { parseAttributes } from '../../../../src/offers/resources/attributes.js';
-import type { AgentFacts } from '../../../../src/services/core/protocol.js';
+import type { SchedulerAgent } from '../../../../src/services/core/protocol.js';
 import { matchInSlices } from '../../../../src/services/placement/match-offers.js';
-import type { Demand, PassInput, PassResult, WaitingTask } from '../../../../src/services/placement/placement.js';
+import type { PlacementDemand, PlacementInput, PlacementResult, WaitingTask } from '../../../../src/services/placement/placement.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 import { appSpec as specOf } from '../../../sim/services/specs.js';
@@ -16,7 +16,7 @@ export function appSpec(changes: Partial<AppSpec> = {}): AppSpec {
   return specOf('/w', changes);
 }
 
-export function demandOf(spec: AppSpec, count: number, changes: Partial<Demand> = {}): Demand {
+export function demandOf(spec: AppSpec, count: number, changes: Partial<PlacementDemand> = {}): PlacementDemand {
   const waiting = Array.from({ length: count }, (_, i): WaitingTask => {
     const instanceId = `${spec.id.slice(1).replaceAll('/', '_')}.instance-${i}`;
     return { taskId: `${instanceId}._app.1`, instanceId, since: i, isReplacement: false };
@@ -74,7 +74,7 @@ export function threeOffers(options: AgentOptions = {}): mesos.Offer[] {
   ];
 }
 
-export function factsOf(offers: readonly mesos.Offer[], changes: Partial<AgentFacts> = {}): Map<string, AgentFacts> {
+export function factsOf(offers: readonly mesos.Offer[], changes: Partial<SchedulerAgent> = {}): Map<string, SchedulerAgent> {
   return new Map(
     offers.map(({ agent_id, attributes = [], hostname }) => {
       return [agent_id.value, { id: agent_id.value, host: hostname, isDraining: false, attributes, ...changes }];
@@ -83,10 +83,10 @@ export function factsOf(offers: readonly mesos.Offer[], changes: Partial<AgentFa
 }
 
 export function passInput(
-  demands: readonly Demand[],
+  demands: readonly PlacementDemand[],
   offers: readonly mesos.Offer[],
-  changes: Partial<PassInput> = {},
-): PassInput {
+  changes: Partial<PlacementInput> = {},
+): PlacementInput {
   return {
     offers,
     demands,
@@ -100,7 +100,7 @@ export function passInput(
 }
 
 /** A whole pass at once. */
-export function matchOffers(input: PassInput): PassResult {
+export function matchOffers(input: PlacementInput): PlacementResult {
   const pass = matchInSlices(input);
   for (;;) {
     const { done, value } = pass.next();

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import { readApp } from '../../../../src/services/spec/read-app.js';
-import { type GroupNote, type GroupsNow, readGroup } from '../../../../src/services/spec/read-group.js';
+import { type GroupSettings, type ReadGroupContext, readGroup } from '../../../../src/services/spec/read-group.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
 import { writeGroup } from '../../../../src/services/spec/write-group.js';
 
@@ -11,12 +11,12 @@ function app(id: string, instances = 1): AppSpec {
   return read;
 }
 
-function groupsNow(ids: readonly string[], notes: readonly GroupNote[] = []): GroupsNow {
+function groupsNow(ids: readonly string[], notes: readonly GroupSettings[] = []): ReadGroupContext {
   return { apps: new Map(ids.map((id) => [id, app(id, 3)])), groups: new Map(notes.map((note) => [note.id, note])) };
 }
 
 /** "+/id" and "-/id" of apps, in order; faults as "path: why". */
-function change(json: unknown, base: string, now: GroupsNow): string[] {
+function change(json: unknown, base: string, now: ReadGroupContext): string[] {
   const update = readGroup(json, base, now);
   if (isSpecErrors(update)) return update.details.map(({ errors, path }) => `${path}: ${errors.join('; ')}`);
   if (update.kind === 'version') return [update.version];

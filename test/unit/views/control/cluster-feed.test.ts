@@ -3,7 +3,7 @@ import { MesoError } from '../../../../src/base/error.js';
 import { seededRandom } from '../../../../src/base/random.js';
 import { pause } from '../../../../src/client/back-off.js';
 import type { Disconnected } from '../../../../src/client/subscription.js';
-import { ClusterFeed, reasonOf } from '../../../../src/views/control/cluster-feed.js';
+import { ClusterFeed, formatDisconnectReason } from '../../../../src/views/control/cluster-feed.js';
 import type { ClusterModel } from '../../../../src/views/model/cluster-model.js';
 import type * as api from '../../../../src/wire/gen/mesoctl-api.js';
 import { until } from '../../../harness/process.mjs';
@@ -125,10 +125,10 @@ describe('ClusterFeed', () => {
       { address: 'm1:5050', reason: 'refused' },
       { address: 'm2:5050', reason: 'timeout' },
     ];
-    expect(reasonOf(new MesoError('NO_MASTER', 'long', { details: { tried } }))).toBe(
+    expect(formatDisconnectReason(new MesoError('NO_MASTER', 'long', { details: { tried } }))).toBe(
       'm1:5050 refused, m2:5050 timeout',
     );
-    expect(reasonOf(new MesoError('NO_LEADER', 'long', { details: { tried } }))).toBe('no leader');
-    expect(reasonOf(lost('m1:5050 closed the connection'))).toBe('m1:5050 closed the connection');
+    expect(formatDisconnectReason(new MesoError('NO_LEADER', 'long', { details: { tried } }))).toBe('no leader');
+    expect(formatDisconnectReason(lost('m1:5050 closed the connection'))).toBe('m1:5050 closed the connection');
   });
 });

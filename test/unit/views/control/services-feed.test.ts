@@ -2,9 +2,9 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { MesoError } from '../../../../src/base/error.js';
 import { pause } from '../../../../src/client/back-off.js';
-import type { ServicesEvent } from '../../../../src/services/client/services-client.js';
+import type { ServicesStreamEvent } from '../../../../src/services/client/services-client.js';
 import { ServicesFeed } from '../../../../src/views/control/services-feed.js';
-import type { ServicesNews, ServicesTopic } from '../../../../src/views/control/services-news.js';
+import type { ServicesUpdate, ServicesTopic } from '../../../../src/views/control/services-news.js';
 import { reportOf } from '../../apps/fixtures.js';
 
 const APP = reportOf({});
@@ -23,13 +23,13 @@ afterEach(() => {
 class Scheduler {
   readonly ids = new Set(['/a', '/b']);
   readonly asked: string[] = [];
-  readonly news: ServicesNews[] = [];
+  readonly news: ServicesUpdate[] = [];
   isThere = true;
   listTakesMs = 0;
   failure: Error | undefined;
   streamFailure: Error | undefined;
   openStreams = 0;
-  readonly #waiting: (ServicesEvent | 'end')[] = [];
+  readonly #waiting: (ServicesStreamEvent | 'end')[] = [];
   #wake = () => {};
 
   async follow(topic: ServicesTopic): Promise<this> {
@@ -46,7 +46,7 @@ class Scheduler {
     return this.asked.splice(0);
   }
 
-  tell(...bodies: readonly (ServicesEvent['body'] | 'end')[]): void {
+  tell(...bodies: readonly (ServicesStreamEvent['body'] | 'end')[]): void {
     this.#waiting.push(...bodies.map((body) => (body === 'end' ? body : { type: 'any', body })));
     this.#wake();
   }
@@ -74,7 +74,7 @@ class Scheduler {
     return undefined;
   }
 
-  async *events(signal: AbortSignal, onOpen: () => void): AsyncGenerator<ServicesEvent, void> {
+  async *events(signal: AbortSignal, onOpen: () => void): AsyncGenerator<ServicesStreamEvent, void> {
     this.asked.push('events');
     if (this.streamFailure !== undefined) throw this.streamFailure;
     this.openStreams += 1;

@@ -10,7 +10,7 @@ import { isRejection } from '../../../../src/base/rejection.js';
 import { AgentClient } from '../../../../src/client/agent-client.js';
 import { pause } from '../../../../src/client/back-off.js';
 import type { DetailState, LogState } from '../../../../src/views/control/wish.js';
-import { Wishes, type WishesOptions } from '../../../../src/views/control/wishes.js';
+import { CommandDispatcher, type CommandDispatcherOptions } from '../../../../src/views/control/wishes.js';
 import { type ClusterModel, createClusterModel } from '../../../../src/views/model/cluster-model.js';
 import { decodeProtobuf, encodeProtobuf } from '../../../../src/wire/codec.js';
 import * as agent from '../../../../src/wire/gen/agent.js';
@@ -91,7 +91,7 @@ function modelOf(agentPort: number, more: Partial<api.Task> = {}): ClusterModel 
   return model;
 }
 
-function open(model: ClusterModel, client: Partial<WishesOptions['client']> = {}) {
+function open(model: ClusterModel, client: Partial<CommandDispatcherOptions['client']> = {}) {
   const directory = mkdtempSync(join(tmpdir(), 'mesoctl-test-'));
   const over = new AbortController();
   closers.push(() => {
@@ -105,8 +105,8 @@ function open(model: ClusterModel, client: Partial<WishesOptions['client']> = {}
     logs: [] as LogState[],
     reconnects: 0,
   };
-  const wishes = new Wishes({
-    client: client as WishesOptions['client'],
+  const wishes = new CommandDispatcher({
+    client: client as CommandDispatcherOptions['client'],
     model,
     ui: {
       onActionDone: (outcome) => told.actions.push(outcome),

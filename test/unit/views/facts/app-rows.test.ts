@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { compareApps } from '../../../../src/services/client/app-order.js';
 import type { AppReport, JobReport } from '../../../../src/services/http/reports.js';
 import { noteOfApp } from '../../../../src/views/facts/app.js';
-import { appRollout, appRow, instanceRows, programOf, runRow } from '../../../../src/views/facts/app-rows.js';
+import { appRollout, appRow, instanceRows, formatSpecCommand, runRow } from '../../../../src/views/facts/app-rows.js';
 import { instanceOf } from '../../../harness/fake-services.js';
 import { reportOf, specOf } from '../../apps/fixtures.js';
 
@@ -91,8 +91,8 @@ test('the last failure is told with its place', () => {
 });
 
 test('what runs is a line for a shell, or an image', () => {
-  expect(programOf(specOf({ cmd: 'sleep 5' }))).toBe('sleep 5');
-  expect(programOf(specOf({ cmd: undefined, args: ['echo', 'a b'] }))).toBe("echo 'a b'");
+  expect(formatSpecCommand(specOf({ cmd: 'sleep 5' }))).toBe('sleep 5');
+  expect(formatSpecCommand(specOf({ cmd: undefined, args: ['echo', 'a b'] }))).toBe("echo 'a b'");
 });
 
 test('a run says its exit status, or why it never ran', () => {

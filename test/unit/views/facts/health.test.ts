@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import {
-  causeOf,
+  taskCauseLabel,
   isBelowGuarantee,
-  judgeAgent,
-  judgeFramework,
-  judgeOffer,
-  judgeRole,
-  judgeTask,
+  assessAgentHealth,
+  assessFrameworkHealth,
+  assessOfferHealth,
+  assessRoleHealth,
+  assessTaskHealth,
 } from '../../../../src/views/facts/health.js';
 import type * as api from '../../../../src/wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
@@ -33,37 +33,37 @@ describe('judgeTask', () => {
     ['TASK_KILLED', 'normal', ''],
     ['TASK_STAGING', 'normal', ''],
   ] as const)('%s is %s', (state, severity, note) => {
-    expect(judgeTask(task(state), NOW)).toEqual({ severity, note, dueAt: undefined });
+    expect(assessTaskHealth(task(state), NOW)).toEqual({ severity, note, dueAt: undefined });
   });
 
   it('lets a task start for 60 s, counted from its launch', () => {
     const starting = task('TASK_STARTING', { launched_at: NOW - 59, since: NOW - 1 });
-    expect(judgeTask(starting, NOW)).toEqual({ severity: 'normal', note: '', dueAt: NOW + 1 });
-    expect(judgeTask(starting, NOW + 1)).toEqual({ severity: 'waiting', note: 'not started', dueAt: undefined });
+    expect(assessTaskHealth(starting, NOW)).toEqual({ severity: 'normal', note: '', dueAt: NOW + 1 });
+    expect(assessTaskHealth(starting, NOW + 1)).toEqual({ severity: 'waiting', note: 'not started', dueAt: undefined });
     const pulling = task('TASK_STAGING', { since: NOW - 71, message: 'Pulling image registry.lan/web' });
-    expect(judgeTask(pulling, NOW).note).toBe('image');
+    expect(assessTaskHealth(pulling, NOW).note).toBe('image');
   });
 
   it('calls a running task that fails its checks unhealthy', () => {
-    expect(judgeTask(task('TASK_RUNNING', { healthy: false }), NOW)).toMatchObject({
+    expect(assessTaskHealth(task('TASK_RUNNING', { healthy: false }), NOW)).toMatchObject({
       severity: 'bad',
       note: 'unhealthy',
     });
-    expect(judgeTask(task('TASK_RUNNING', { healthy: true }), NOW).severity).toBe('normal');
+    expect(assessTaskHealth(task('TASK_RUNNING', { healthy: true }), NOW).severity).toBe('normal');
   });
 });
 
 describe('a task that was killed for its health', () => {
   it('has ended badly, one that somebody killed has not', () => {
     const killed = task('TASK_KILLED', { healthy: false, message: 'Command terminated with signal Killed' });
-    expect(judgeTask(killed, NOW)).toMatchObject({ severity: 'bad', note: 'unhealthy' });
-    expect(judgeTask({ ...killed, healthy: undefined }, NOW)).toMatchObject({ severity: 'normal', note: '' });
+    expect(assessTaskHealth(killed, NOW)).toMatchObject({ severity: 'bad', note: 'unhealthy' });
+    expect(assessTaskHealth({ ...killed, healthy: undefined }, NOW)).toMatchObject({ severity: 'normal', note: '' });
   });
 });
 
 describe('causeOf', () => {
   const failed = (reason: mesos.TaskStatus_Reason | undefined, message?: string) =>
-    causeOf(task('TASK_FAILED', { reason, message }));
+    taskCauseLabel(task('TASK_FAILED', { reason, message }));
 
   it.each([
     ['REASON_CONTAINER_LIMITATION_MEMORY', 'Command terminated with signal Killed', 'OOM'],
@@ -86,13 +86,13 @@ describe('causeOf', () => {
 
 describe('judgeAgent and judgeFramework', () => {
   it('mark what is not as it should be', () => {
-    const agent = (state: api.Agent_State) => judgeAgent({ agent_id: { value: 'a' }, state }).severity;
+    const agent = (state: api.Agent_State) => assessAgentHealth({ agent_id: { value: 'a' }, state }).severity;
     expect(agent('ACTIVE')).toBe('normal');
     expect(agent('UNREACHABLE')).toBe('unknown');
     expect(agent('DISCONNECTED')).toBe('unknown');
     expect(agent('DRAINING')).toBe('waiting');
     const framework = (state: api.Framework_State, back_pressured = false) =>
-      judgeFramework({ framework_id: { value: 'f' }, state, back_pressured });
+      assessFrameworkHealth({ framework_id: { value: 'f' }, state, back_pressured });
     expect(framework('ACTIVE').severity).toBe('normal');
     expect(framework('ACTIVE', true)).toEqual({ severity: 'waiting', note: 'reads slowly' });
     expect(framework('DISCONNECTED').severity).toBe('bad');
@@ -100,7 +100,7 @@ describe('judgeAgent and judgeFramework', () => {
 
   it('miss nobody where task launch was told to leave', () => {
     const left = (state: api.Framework_State, detached: boolean) =>
-      judgeFramework({ framework_id: { value: 'f' }, state, detached });
+      assessFrameworkHealth({ framework_id: { value: 'f' }, state, detached });
     expect(left('DISCONNECTED', true)).toEqual({ severity: 'normal', note: '' });
     expect(left('DISCONNECTED', false).severity).toBe('bad');
     // The next leader knows it from its agents.
@@ -125,8 +125,8 @@ describe('judgeOffer', () => {
     [80, 40],
     [10, 30],
   ])('of a timeout of %s s is held for long after %d s', (timeout, held) => {
-    expect(judgeOffer(offer(timeout), NOW + held - 1)).toEqual({ severity: 'normal', note: '', dueAt: NOW + held });
-    expect(judgeOffer(offer(timeout), NOW + held)).toEqual({ severity: 'bad', note: 'held', dueAt: undefined });
+    expect(assessOfferHealth(offer(timeout), NOW + held - 1)).toEqual({ severity: 'normal', note: '', dueAt: NOW + held });
+    expect(assessOfferHealth(offer(timeout), NOW + held)).toEqual({ severity: 'bad', note: 'held', dueAt: undefined });
   });
 });
 
@@ -145,17 +145,17 @@ describe('judgeRole', () => {
   });
 
   it('starves after 60 s below its guarantee', () => {
-    expect(judgeRole(role({}), NOW - 59, NOW)).toEqual({
+    expect(assessRoleHealth(role({}), NOW - 59, NOW)).toEqual({
       severity: 'waiting',
       note: 'below guarantee',
       dueAt: NOW + 1,
     });
-    expect(judgeRole(role({}), NOW - 60, NOW)).toEqual({ severity: 'bad', note: 'starved', dueAt: undefined });
+    expect(assessRoleHealth(role({}), NOW - 60, NOW)).toEqual({ severity: 'bad', note: 'starved', dueAt: undefined });
   });
 
   it('is told that its limit is near, or passed', () => {
     const limit = { cpus: 100, mem_mb: 1000 };
-    const note = (allocated: api.Amounts) => judgeRole(role({ limit, allocated }), undefined, NOW).note;
+    const note = (allocated: api.Amounts) => assessRoleHealth(role({ limit, allocated }), undefined, NOW).note;
     expect(note({ cpus: 84 })).toBe('');
     expect(note({ cpus: 85 })).toBe('near limit');
     expect(note({ cpus: 1, mem_mb: 1001 })).toBe('over limit');

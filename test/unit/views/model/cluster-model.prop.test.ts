@@ -4,12 +4,12 @@ import { describe, expect, it } from 'vitest';
 import { searchTextOf } from '../../../../src/views/facts/field.js';
 import {
   isBelowGuarantee,
-  judgeAgent,
-  judgeFramework,
-  judgeOffer,
-  judgeRole,
-  judgeTask,
-  rankOf,
+  assessAgentHealth,
+  assessFrameworkHealth,
+  assessOfferHealth,
+  assessRoleHealth,
+  assessTaskHealth,
+  severityRank,
 } from '../../../../src/views/facts/health.js';
 import { fieldsOf } from '../../../../src/views/facts/index.js';
 import { naturalKey } from '../../../../src/views/facts/natural-key.js';
@@ -17,7 +17,7 @@ import { type RowOf, type Severity, type TableName, taskKeyOf } from '../../../.
 import {
   type ClusterModel,
   createClusterModel,
-  type Order,
+  type SortOrder,
   type SortedView,
 } from '../../../../src/views/model/cluster-model.js';
 import { parseFilter } from '../../../../src/views/model/filter.js';
@@ -125,34 +125,34 @@ class Naive {
     };
     const roles = [...this.roles.values()].map((one) => ({
       key: one.name,
-      ...untimed(judgeRole(one, this.belowSince.get(one.name), this.now)),
+      ...untimed(assessRoleHealth(one, this.belowSince.get(one.name), this.now)),
       role: one,
       depth: one.name.split('/').length - 1,
     }));
     return {
       agents: [...this.agents].map(([key, { agent, usage }]) => ({
         key,
-        ...judgeAgent(agent),
+        ...assessAgentHealth(agent),
         agent: { ...agent, hostname: agent.hostname ?? (host(key) || undefined) },
         usage,
       })),
       frameworks: [...this.frameworks].map(([key, { framework, usage }]) => ({
         key,
-        ...judgeFramework(framework),
+        ...assessFrameworkHealth(framework),
         framework,
         usage,
         oldestOfferAt: oldest(key),
       })),
       tasks: [...this.tasks].map(([key, one]) => ({
         key,
-        ...untimed(judgeTask(one, this.now)),
+        ...untimed(assessTaskHealth(one, this.now)),
         task: one,
         frameworkName: name(one.framework_id.value),
         hostname: host(one.agent_id?.value),
       })),
       offers: [...this.offers].map(([key, one]) => ({
         key,
-        ...untimed(judgeOffer(one, this.now)),
+        ...untimed(assessOfferHealth(one, this.now)),
         offer: one,
         frameworkName: name(one.framework_id.value),
         hostname: host(one.agent_id.value),
@@ -169,7 +169,7 @@ function untimed({ severity, note }: { readonly severity: Severity; readonly not
 function worstOfTree(roles: readonly { readonly key: string; readonly severity: Severity }[], key: string): Severity {
   const top = key.split('/')[0];
   const ranked = roles.filter((one) => one.key.split('/')[0] === top).map(({ severity }) => severity);
-  return ranked.toSorted((a, b) => rankOf(a) - rankOf(b))[0] ?? 'normal';
+  return ranked.toSorted((a, b) => severityRank(a) - severityRank(b))[0] ?? 'normal';
 }
 
 const FILTERS = [
@@ -189,7 +189,7 @@ function viewOptions(
   table: TableName,
   which: number,
   filter: number,
-): { readonly order: Order; readonly filter: string } {
+): { readonly order: SortOrder; readonly filter: string } {
   const columns = fieldsOf(table);
   const column = columns[which % columns.length]?.key ?? 'problem';
   return { order: { column, descending: which % 2 === 1 }, filter: FILTERS[filter % FILTERS.length] ?? '' };
@@ -199,7 +199,7 @@ function viewOptions(
 function expectedView<Name extends TableName>(
   table: Name,
   rows: readonly RowOf[Name][],
-  { order, filter }: { readonly order: Order; readonly filter: string },
+  { order, filter }: { readonly order: SortOrder; readonly filter: string },
   now: number,
 ): readonly RowOf[Name][] {
   const columns = fieldsOf(table);

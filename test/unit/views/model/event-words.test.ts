@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { createClusterModel, wordEvent } from '../../../../src/views/model/cluster-model.js';
+import { createClusterModel, formatEventLines } from '../../../../src/views/model/cluster-model.js';
 import type * as api from '../../../../src/wire/gen/mesoctl-api.js';
 import { info } from './fixtures.js';
 
@@ -27,7 +27,7 @@ function known() {
 }
 
 function words(event: Omit<api.Event, 'time'>) {
-  return wordEvent(known(), { ...event, time: NOW }).map(({ severity, text, weight }) => [severity, text, weight]);
+  return formatEventLines(known(), { ...event, time: NOW }).map(({ severity, text, weight }) => [severity, text, weight]);
 }
 
 const agentEvent = (reason: api.Event_AgentsUpdated_Reason, state: api.Agent_State) =>

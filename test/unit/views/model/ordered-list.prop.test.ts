@@ -4,8 +4,8 @@ import {
   type Compare,
   compareNumbers,
   compareTexts,
-  compareTextsDown,
-  type Entry,
+  compareTextsDescending,
+  type OrderedEntry,
   OrderedList,
 } from '../../../../src/views/model/ordered-list.js';
 
@@ -14,7 +14,7 @@ const ORDERS: Readonly<Record<string, { readonly compare: Compare; readonly sort
     'numbers, many equal': { compare: compareNumbers, sortOf: (n) => n % 7 },
     numbers: { compare: compareNumbers, sortOf: (n) => (n % 11 === 0 ? Number.POSITIVE_INFINITY : -n) },
     texts: { compare: compareTexts, sortOf: (n) => String(n % 50) },
-    'texts downwards': { compare: compareTextsDown, sortOf: (n) => String(n % 50) },
+    'texts downwards': { compare: compareTextsDescending, sortOf: (n) => String(n % 50) },
   };
 
 const command = fc.oneof(
@@ -25,7 +25,7 @@ const command = fc.oneof(
   { weight: 2, arbitrary: fc.record({ kind: fc.constant('index' as const), which: fc.nat() }) },
 );
 
-function entryOf(sort: number | string, id: number): Entry<number> {
+function entryOf(sort: number | string, id: number): OrderedEntry<number> {
   return { sort, key: `k${(id * 7919) % 10_007}-${id}`, item: id, position: 0 };
 }
 
@@ -55,7 +55,7 @@ describe('OrderedList', () => {
                 expected().slice(command.from, command.from + command.count),
               );
             else if (command.kind === 'index' && all.length > 0) {
-              const entry = all[command.which % all.length] as Entry<number>;
+              const entry = all[command.which % all.length] as OrderedEntry<number>;
               expect(list.indexOf(entry)).toBe(expected().indexOf(entry.item));
             }
           }

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { createClusterModel } from '../../../../src/views/model/cluster-model.js';
-import { changeSentences, heardAll, NOTHING_HEARD } from '../../../../src/views/plain/change-sentences.js';
+import { announceChanges, currentAnnouncementCursor, INITIAL_ANNOUNCEMENT_CURSOR } from '../../../../src/views/plain/change-sentences.js';
 import { overviewLines } from '../../../../src/views/plain/overview-lines.js';
-import { totalsSentences } from '../../../../src/views/plain/totals-sentences.js';
-import { widthOf } from '../../../../src/views/text/width.js';
+import { announceTotals } from '../../../../src/views/plain/totals-sentences.js';
+import { displayWidth } from '../../../../src/views/text/width.js';
 import { ClusterStream } from '../../../bench/cluster-stream.js';
 
 const NOW_MS = Date.UTC(2026, 10, 22, 13, 2, 31);
@@ -27,7 +27,7 @@ describe('overviewLines', () => {
   it('says every total that the model has, in 80 columns', () => {
     const { model } = open();
     const lines = overviewLines(model, NOW_MS);
-    for (const line of lines) expect(widthOf(line)).toBeLessThanOrEqual(80);
+    for (const line of lines) expect(displayWidth(line)).toBeLessThanOrEqual(80);
     const text = lines.join('\n');
     expect(text).toMatch(/^prod {2}leader m2:5050 {2}term 14 {2}up /);
     expect(text).toMatch(/^AGENTS +12 {2}active 12$/m);
@@ -64,7 +64,7 @@ describe('overviewLines', () => {
     const lines = overviewLines(model, NOW_MS + 60_000);
     expect(lines.join('\n')).toMatch(/^\d+ problems?$/m);
     for (const line of lines) {
-      expect(widthOf(line)).toBeLessThanOrEqual(80);
+      expect(displayWidth(line)).toBeLessThanOrEqual(80);
       expect(line).not.toContain('\u001b');
     }
   });
@@ -78,7 +78,7 @@ describe('overviewLines', () => {
 
 describe('totalsSentences', () => {
   it('has one fact a line, as label and value', () => {
-    const lines = totalsSentences(open().model, NOW_MS);
+    const lines = announceTotals(open().model, NOW_MS);
     for (const line of lines) expect(line).toMatch(/^[a-z0-9 ]+: \S/);
     expect(lines).toContain('agents: 12, active 12');
     expect(lines).toContain('problems: none');
@@ -89,22 +89,22 @@ describe('totalsSentences', () => {
 describe('changeSentences', () => {
   it('says what is worth knowing once, problems first, and counts the rest', () => {
     const { stream, model } = open();
-    const before = heardAll(model);
-    expect(changeSentences(model, before, NOW_MS).lines).toEqual([]);
+    const before = currentAnnouncementCursor(model);
+    expect(announceChanges(model, before, NOW_MS).lines).toEqual([]);
     for (const event of stream.advance(NOW_MS + 120_000)) model.apply(event, NOW_MS + 120_000);
-    const { lines, heard } = changeSentences(model, before, NOW_MS + 120_000);
+    const { lines, heard } = announceChanges(model, before, NOW_MS + 120_000);
     expect(lines.length).toBeGreaterThan(0);
     expect(lines.length).toBeLessThanOrEqual(7);
     expect(lines.join('\n')).not.toMatch(/FINISHED|RUNNING/);
-    expect(changeSentences(model, heard, NOW_MS + 120_000).lines).toEqual([]);
+    expect(announceChanges(model, heard, NOW_MS + 120_000).lines).toEqual([]);
   });
 
   it('says when the connection is lost and when it is back', () => {
     const { model } = open();
-    const { lines: live, heard } = changeSentences(model, { ...NOTHING_HEARD, sequence: 1e9 }, NOW_MS);
+    const { lines: live, heard } = announceChanges(model, { ...INITIAL_ANNOUNCEMENT_CURSOR, sequence: 1e9 }, NOW_MS);
     expect(live[0]).toMatch(/live, the leader is m2:5050$/);
     model.disconnected({ reason: 'm2:5050 refused', retryAtUnixMs: NOW_MS + 4000 }, NOW_MS);
-    const { lines: lost } = changeSentences(model, { ...heard, sequence: 1e9 }, NOW_MS);
+    const { lines: lost } = announceChanges(model, { ...heard, sequence: 1e9 }, NOW_MS);
     expect(lost[0]).toMatch(/connection lost: m2:5050 refused; trying again in 4s$/);
   });
 });

@@ -1,9 +1,9 @@
 /** What a tab is told of apps: that there are no services, what those say, and that they are lost; and how changes reach them. */
 import { afterEach, expect, test, vi } from 'vitest';
 import { pause } from '../../../../src/client/back-off.js';
-import { answer } from '../../../../src/views/tabs/answers.js';
-import { createPart } from '../../../../src/views/tabs/create-part.js';
-import type { TabWorld } from '../../../../src/views/tabs/live-part.js';
+import { handleBrowserRequest } from '../../../../src/views/tabs/answers.js';
+import { createSubscription } from '../../../../src/views/tabs/create-part.js';
+import type { BrowserClientContext } from '../../../../src/views/tabs/live-part.js';
 import { FakeServices, fillServices } from '../../../harness/fake-services.js';
 
 const SOON = { timeout: 60_000 };
@@ -26,12 +26,12 @@ async function startWorld() {
   };
   // Time is short: whatever is asked again is asked at once.
   const clock = { unixMs: () => 0, pause: (_: number, signal: AbortSignal) => pause(10, signal) };
-  return { services, cluster, world: { client, clock, access: undefined } as unknown as TabWorld };
+  return { services, cluster, world: { client, clock, access: undefined } as unknown as BrowserClientContext };
 }
 
 test('apps are shown as soon as there are services, and stay when those are lost', async () => {
   const { cluster, services, world } = await startWorld();
-  const part = createPart(world, { part: 'apps', text: '', count: 2 });
+  const part = createSubscription(world, { part: 'apps', text: '', count: 2 });
   ending.push(() => part.close());
   await vi.waitFor(() => expect(part.value()).toMatchObject({ services: 'none', error: '', rows: [] }), SOON);
   cluster.value = services.address;
@@ -50,7 +50,7 @@ test('apps are shown as soon as there are services, and stay when those are lost
 
 test('nobody is asked once no tab shows apps', async () => {
   const { cluster, world } = await startWorld();
-  const part = createPart(world, { part: 'apps', text: '', count: 2 });
+  const part = createSubscription(world, { part: 'apps', text: '', count: 2 });
   await vi.waitFor(() => expect(part.value()).toBeDefined(), SOON);
   part.close();
   const { asked } = cluster;
@@ -61,7 +61,7 @@ test('nobody is asked once no tab shows apps', async () => {
 test('one app has its instances, with the keys of their tasks', async () => {
   const { cluster, services, world } = await startWorld();
   cluster.value = services.address;
-  const part = createPart(world, { part: 'app', app: '/shop/web' });
+  const part = createSubscription(world, { part: 'app', app: '/shop/web' });
   ending.push(() => part.close());
   await vi.waitFor(() => expect(part.value()).toMatchObject({ instanceCount: 12, isLocked: true }), SOON);
   const [first] = (part.value()?.rows ?? []) as readonly unknown[];
@@ -72,13 +72,13 @@ test('a change that another one is in the way of is refused by the name of the a
   const { cluster, services, world } = await startWorld();
   const restart = { ask: 'changeApp', app: '/shop/web', change: { action: 'restart', force: false } } as const;
   const { signal } = new AbortController();
-  await expect(answer(world, restart, signal)).rejects.toMatchObject({ code: 'NO_LEADER' });
+  await expect(handleBrowserRequest(world, restart, signal)).rejects.toMatchObject({ code: 'NO_LEADER' });
   cluster.value = services.address;
   services.refusal = { status: 409, body: { message: 'App is locked', deployments: [{ id: 'd-1' }] } };
-  await expect(answer(world, restart, signal)).rejects.toMatchObject({
+  await expect(handleBrowserRequest(world, restart, signal)).rejects.toMatchObject({
     message: '/shop/web is being changed already, by deployment d-1',
     suggestions: [],
   });
-  await answer(world, { ask: 'changeJob', job: 'report', change: { action: 'delete' } }, signal);
+  await handleBrowserRequest(world, { ask: 'changeJob', job: 'report', change: { action: 'delete' } }, signal);
   expect(services.changes.at(-1)).toBe('DELETE /v1/jobs/report?stopCurrentJobRuns=true');
 });

@@ -3,11 +3,11 @@ import { expect, test } from 'vitest';
 import { MesoError } from '../../../../src/base/error.js';
 import { pause } from '../../../../src/client/back-off.js';
 import { createClusterModel } from '../../../../src/views/model/cluster-model.js';
-import { daemonLogPart } from '../../../../src/views/tabs/daemon-log.js';
-import type { TabWorld } from '../../../../src/views/tabs/live-part.js';
+import { subscribeToDaemonLog } from '../../../../src/views/tabs/daemon-log.js';
+import type { BrowserClientContext } from '../../../../src/views/tabs/live-part.js';
 
 /** `read`: the log of the leader as it is now. */
-function worldOf(read: () => string): TabWorld {
+function worldOf(read: () => string): BrowserClientContext {
   const client = {
     async call({ read_file }: { readonly read_file: { readonly path: string; readonly offset: number } }) {
       expect(read_file.path).toBe('/master/log');
@@ -15,12 +15,12 @@ function worldOf(read: () => string): TabWorld {
       return { read_file: { size: data.length, data: data.subarray(read_file.offset) } };
     },
   };
-  return { model: createClusterModel(), client, clock: { unixMs: () => 0, pause } } as unknown as TabWorld;
+  return { model: createClusterModel(), client, clock: { unixMs: () => 0, pause } } as unknown as BrowserClientContext;
 }
 
 test('the log of the leader is followed', async () => {
   let text = '{"msg":"started"}\n{"msg":"elected"}\n';
-  const part = daemonLogPart(
+  const part = subscribeToDaemonLog(
     worldOf(() => text),
     { part: 'daemonLog' },
   );
@@ -36,14 +36,14 @@ function missing(): never {
 }
 
 test('a daemon without a file says where its log is', async () => {
-  const part = daemonLogPart(worldOf(missing), { part: 'daemonLog' });
+  const part = subscribeToDaemonLog(worldOf(missing), { part: 'daemonLog' });
   await expect.poll(() => part.value()).toMatchObject({ status: 'failed' });
   expect(part.value()?.note).toMatch(/the leader was started without --external-log-file/);
   part.close();
 });
 
 test('an agent whose address is not known says so', async () => {
-  const part = daemonLogPart(worldOf(missing), { part: 'daemonLog', agent: 'S1' });
+  const part = subscribeToDaemonLog(worldOf(missing), { part: 'daemonLog', agent: 'S1' });
   await expect.poll(() => part.value()).toMatchObject({ status: 'failed', note: 'its address is not known' });
   part.close();
 });

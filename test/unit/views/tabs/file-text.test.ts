@@ -1,10 +1,10 @@
 /** What the web UI shows of a file. */
 import { expect, it } from 'vitest';
-import { modeText } from '../../../../src/views/tabs/file-text.js';
+import { formatFileMode } from '../../../../src/views/tabs/file-text.js';
 
 it.each([
   [0o040755, 'drwxr-xr-x'],
   [0o100644, '-rw-r--r--'],
   [0o120777, 'lrwxrwxrwx'],
   [0o010600, 'prw-------'],
-])('writes the mode %i as ls does', (mode, text) => expect(modeText(mode)).toBe(text));
+])('writes the mode %i as ls does', (mode, text) => expect(formatFileMode(mode)).toBe(text));

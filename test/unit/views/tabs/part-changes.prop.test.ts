@@ -1,9 +1,9 @@
 /** What a tab has after any changes is what the master has. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { textPart } from '../../../../src/views/tabs/file-text.js';
-import { changesOf, keepEqual, type PartValue } from '../../../../src/views/tabs/part-changes.js';
-import { mergePart } from '../../../../src/views/web/live/weave.js';
+import { decodeTextChunk } from '../../../../src/views/tabs/file-text.js';
+import { diffSubscriptionValue, reuseEqualItems, type SubscriptionValue } from '../../../../src/views/tabs/part-changes.js';
+import { applySubscriptionPatch } from '../../../../src/views/web/live/weave.js';
 
 const items = Array.from({ length: 12 }, (_, key) => ({ key }));
 const rows = fc.oneof(fc.array(fc.constantFrom(...items), { maxLength: 15 }), fc.array(fc.constantFrom('a', 'b', 'c')));
@@ -12,12 +12,12 @@ const part = fc.record({ rows, size: fc.nat(2), order: fc.record({ column: fc.co
 test('changes, sent as text and merged, make the same part', () => {
   fc.assert(
     fc.property(fc.array(part, { minLength: 1 }), (states) => {
-      let told: PartValue | undefined;
-      let shown: PartValue | undefined;
+      let told: SubscriptionValue | undefined;
+      let shown: SubscriptionValue | undefined;
       for (const state of states) {
-        const changes = changesOf(told, state);
+        const changes = diffSubscriptionValue(told, state);
         told = state;
-        if (changes !== undefined) shown = mergePart(shown, JSON.parse(JSON.stringify(changes)));
+        if (changes !== undefined) shown = applySubscriptionPatch(shown, JSON.parse(JSON.stringify(changes)));
         expect(shown).toEqual(state);
       }
     }),
@@ -27,8 +27,8 @@ test('changes, sent as text and merged, make the same part', () => {
 test('what says the same again is no change, and rows that stay are the same objects', () => {
   fc.assert(
     fc.property(part, part, (before, after) => {
-      expect(changesOf(before, { ...before, rows: [...before.rows], order: { ...before.order } })).toBeUndefined();
-      const merged = mergePart(before, changesOf(before, after) ?? {});
+      expect(diffSubscriptionValue(before, { ...before, rows: [...before.rows], order: { ...before.order } })).toBeUndefined();
+      const merged = applySubscriptionPatch(before, diffSubscriptionValue(before, after) ?? {});
       const kept = (merged.rows as readonly unknown[]).filter((row) =>
         (before.rows as readonly unknown[]).includes(row),
       );
@@ -39,7 +39,7 @@ test('what says the same again is no change, and rows that stay are the same obj
 
 test('equal items keep their place in memory', () => {
   const before = [{ text: 'a' }, { text: 'b' }];
-  const after = keepEqual(before, [{ text: 'b' }, { text: 'c' }]);
+  const after = reuseEqualItems(before, [{ text: 'b' }, { text: 'c' }]);
   expect(after[0]).toBe(before[1]);
   expect(after).toEqual([{ text: 'b' }, { text: 'c' }]);
 });
@@ -51,7 +51,7 @@ test('a text read in parts of any size is the text', () => {
       fc.pre(!bytes.includes(0));
       let [read, offset] = ['', 0];
       while (offset < bytes.length) {
-        const next = textPart(bytes.subarray(offset, offset + size), offset);
+        const next = decodeTextChunk(bytes.subarray(offset, offset + size), offset);
         read += next.text;
         offset = next.next;
       }

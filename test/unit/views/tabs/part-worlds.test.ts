@@ -1,16 +1,16 @@
 // Who shares a picture, in whose name it is asked for, and when it goes.
 import { expect, it } from 'vitest';
-import type { TabWorld } from '../../../../src/views/tabs/live-part.js';
-import { PartWorlds } from '../../../../src/views/tabs/part-worlds.js';
+import type { BrowserClientContext } from '../../../../src/views/tabs/live-part.js';
+import { RestrictedContextPool } from '../../../../src/views/tabs/part-worlds.js';
 
 it('those who see the same share one, asked for in the name of whoever is there, until the last has left', () => {
   const log: string[] = [];
   const askers: (() => number | undefined)[] = [];
-  const worlds = new PartWorlds((askFor) => {
+  const worlds = new RestrictedContextPool((askFor) => {
     // A subscription begins at once, and needs somebody.
     log.push(`open for ${askFor()}`);
     askers.push(askFor);
-    return { world: {} as TabWorld, retry: () => undefined, end: () => log.push('end') };
+    return { world: {} as BrowserClientContext, retry: () => undefined, end: () => log.push('end') };
   });
   const [first, second, other] = [worlds.enter(1, 'web'), worlds.enter(2, 'web'), worlds.enter(3, 'db')];
   expect([first === second, first === other, worlds.of(2) === first]).toEqual([true, false, true]);

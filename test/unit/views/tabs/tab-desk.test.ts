@@ -1,17 +1,17 @@
 /** Tabs over a model that is fed by hand: when they are told, and what stands still while it is held. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { createClusterModel } from '../../../../src/views/model/cluster-model.js';
-import type { TabWorld } from '../../../../src/views/tabs/live-part.js';
-import { readTabMessage } from '../../../../src/views/tabs/read-message.js';
+import type { BrowserClientContext } from '../../../../src/views/tabs/live-part.js';
+import { parseBrowserMessage } from '../../../../src/views/tabs/read-message.js';
 import { SharedViews } from '../../../../src/views/tabs/shared-views.js';
-import { TabDesk } from '../../../../src/views/tabs/tab-desk.js';
-import { mergePart } from '../../../../src/views/web/live/weave.js';
+import { BrowserClientManager } from '../../../../src/views/tabs/tab-desk.js';
+import { applySubscriptionPatch } from '../../../../src/views/web/live/weave.js';
 import type {
-  EventsPart,
+  EventsPayload,
   MasterMessage,
-  PartRequest,
-  TablePart,
-  TabMessage,
+  SubscriptionRequest,
+  TablePayload,
+  BrowserMessage,
 } from '../../../../src/views/web/protocol.js';
 import type * as api from '../../../../src/wire/gen/mesoctl-api.js';
 import { info } from '../model/fixtures.js';
@@ -22,7 +22,7 @@ class World {
   nowMs = START * 1000;
   readonly model = createClusterModel();
   readonly sent: MasterMessage[] = [];
-  readonly desk: TabDesk;
+  readonly desk: BrowserClientManager;
   readonly parts = new Map<string, Readonly<Record<string, unknown>>>();
   readonly faults: number[] = [];
   retries = 0;
@@ -35,8 +35,8 @@ class World {
     const clock = { unixMs: () => this.nowMs, pause: () => new Promise<void>(() => undefined) };
     const views = new SharedViews(this.model);
     const world = { model: this.model, views, client: {}, connect: nobody, clock, servedBy: 'm1', version: '1' };
-    this.desk = new TabDesk({
-      worldOf: () => world as unknown as TabWorld,
+    this.desk = new BrowserClientManager({
+      worldOf: () => world as unknown as BrowserClientContext,
       models: () => [this.model],
       clock,
       version: '1',
@@ -61,11 +61,11 @@ class World {
     this.apply({ type: 'AGENTS_UPDATED', agents_updated: { reason: 'REGISTERED', agents } });
   }
 
-  say(message: TabMessage): void {
+  say(message: BrowserMessage): void {
     this.desk.take(1, JSON.stringify(message));
   }
 
-  open(part: PartRequest, id = 1): void {
+  open(part: SubscriptionRequest, id = 1): void {
     this.say({ type: 'open', id, part });
   }
 
@@ -87,7 +87,7 @@ class World {
     this.sent.push(message);
     if (message.type !== 'update') return;
     for (const [id, update] of Object.entries(message.parts ?? {}))
-      this.parts.set(id, mergePart(this.parts.get(id), update));
+      this.parts.set(id, applySubscriptionPatch(this.parts.get(id), update));
   }
 }
 
@@ -97,8 +97,8 @@ beforeEach(() => {
 });
 
 const badAgent = { agent_id: { value: 'a' }, state: 'ACTIVE', attributes: 1 } as unknown as api.Agent;
-const hostsOf = (part: unknown) => (part as TablePart).rows.map(({ key }) => key);
-const byHost: PartRequest = {
+const hostsOf = (part: unknown) => (part as TablePayload).rows.map(({ key }) => key);
+const byHost: SubscriptionRequest = {
   part: 'table',
   table: 'agents',
   from: 0,
@@ -220,11 +220,11 @@ describe('a window', () => {
     world.open({ part: 'events', count: 10, hold: true });
     world.agents('b');
     await world.turn();
-    const held = world.parts.get('1') as unknown as EventsPart;
+    const held = world.parts.get('1') as unknown as EventsPayload;
     expect(held).toMatchObject({ held: 1, total: held.rows.length + 1 });
     world.open({ part: 'events', count: 10, about: 'b' });
     await world.turn();
-    expect((world.parts.get('1') as unknown as EventsPart).rows.map(({ key }) => key)).toEqual(['b']);
+    expect((world.parts.get('1') as unknown as EventsPayload).rows.map(({ key }) => key)).toEqual(['b']);
   });
 });
 
@@ -235,7 +235,7 @@ describe('what a tab says', () => {
     expect(world.sent).toHaveLength(1);
     world.desk.take(1, '{"type":"ask","id":7,"question":{"ask":"x"}}');
     expect(world.sent[1]).toMatchObject({ type: 'refusal', id: 7, error: { code: 'BAD_INPUT' } });
-    expect(readTabMessage('{"type":"retry","more":1}')).toEqual({ type: 'retry' });
+    expect(parseBrowserMessage('{"type":"retry","more":1}')).toEqual({ type: 'retry' });
     world.say({ type: 'retry' });
     expect(world.retries).toBe(1);
   });

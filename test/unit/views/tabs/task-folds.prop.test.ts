@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { TaskRow } from '../../../../src/views/facts/rows.js';
-import { kindOf, TaskFolds } from '../../../../src/views/tabs/task-folds.js';
+import { taskIdPattern, GroupedTaskView } from '../../../../src/views/tabs/task-folds.js';
 
 const SEVERITIES = ['bad', 'unknown', 'waiting', 'normal'] as const;
 
@@ -34,7 +34,7 @@ describe('folds', () => {
   test('stand for all tasks, once each, with their sums', () => {
     fc.assert(
       fc.property(cluster, (rows) => {
-        const folds = new TaskFolds(viewOf(rows));
+        const folds = new GroupedTaskView(viewOf(rows));
         const lines = folds.window(0, rows.length);
         const cpus = (all: readonly TaskRow[]) => all.reduce((sum, { task }) => sum + (task.resources?.cpus ?? 0), 0);
         expect(lines).toHaveLength(folds.size);
@@ -50,11 +50,11 @@ describe('folds', () => {
   test('that are open have their tasks below them, and any window is a part of the whole', () => {
     fc.assert(
       fc.property(cluster, fc.nat(40), fc.nat(40), (rows, from, count) => {
-        const closed = new TaskFolds(viewOf(rows));
+        const closed = new GroupedTaskView(viewOf(rows));
         const keys = closed
           .window(0, rows.length)
           .flatMap(({ count: tasks, row }) => (tasks === undefined ? [] : row.key));
-        const open = new TaskFolds(viewOf(rows), new Set(keys));
+        const open = new GroupedTaskView(viewOf(rows), new Set(keys));
         const all = open.window(0, 2 * rows.length);
         expect(all).toHaveLength(rows.length + keys.length);
         expect(open.window(from, count)).toEqual(all.slice(from, from + count));
@@ -72,5 +72,5 @@ describe('folds', () => {
     ['9f3a-b1', '*'],
     ['nightly', 'nightly'],
     ['a/b:c_1', 'a/b:c_*'],
-  ])('%s is one of %s', (id, kind) => expect(kindOf(id)).toBe(kind));
+  ])('%s is one of %s', (id, kind) => expect(taskIdPattern(id)).toBe(kind));
 });

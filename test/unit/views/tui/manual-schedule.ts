@@ -1,7 +1,7 @@
 /** Time that moves when the test says so. */
-import type { Schedule } from '../../../../src/views/tui/schedule.js';
+import type { TuiTimers } from '../../../../src/views/tui/schedule.js';
 
-export class ManualSchedule implements Schedule {
+export class ManualSchedule implements TuiTimers {
   #nowMs = 0;
   #entries: { readonly atMs: number; readonly run: () => void }[] = [];
 

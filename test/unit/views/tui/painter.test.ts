@@ -62,7 +62,7 @@ describe('Painter', () => {
     painter.show(['a']);
     schedule.advance(3);
     painter.show(['b']);
-    painter.hurry();
+    painter.skipThrottle();
     painter.show(['c']);
     expect(target.written).toHaveLength(2);
     expect(target.written[1]).toContain('c');

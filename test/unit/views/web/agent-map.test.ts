@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { arrange } from '../../../../src/views/web/parts/agent-map.js';
+import { layoutAgentMap } from '../../../../src/views/web/parts/agent-map.js';
 
 it.each([
   ['no agent', [], 1, 26],
@@ -8,5 +8,5 @@ it.each([
   ['many small racks', [4, 4, 4, 4, 4, 4, 4], 4, 4],
   ['racks of forty', [40, 40], 1, 26],
 ])('the map of %s has squares, not slivers or slabs', (_, sizes, across, squares) => {
-  expect(arrange(sizes)).toEqual({ across, squares });
+  expect(layoutAgentMap(sizes)).toEqual({ across, squares });
 });

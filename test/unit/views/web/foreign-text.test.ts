@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { inTable } from '../../../../src/views/web/table/foreign-text.js';
+import { sanitizeTableText } from '../../../../src/views/web/table/foreign-text.js';
 
 it('names of others neither fill a screen nor turn what stands beside them around', () => {
-  expect(inTable('web.1 <b> ü')).toBe('web.1 <b> ü');
-  expect(inTable('\u202egnp.exe\u2066')).toBe('?gnp.exe?');
-  expect(inTable('L'.repeat(3000))).toBe(`${'L'.repeat(200)}…`);
+  expect(sanitizeTableText('web.1 <b> ü')).toBe('web.1 <b> ü');
+  expect(sanitizeTableText('\u202egnp.exe\u2066')).toBe('?gnp.exe?');
+  expect(sanitizeTableText('L'.repeat(3000))).toBe(`${'L'.repeat(200)}…`);
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { stepsOf } from '../../../../src/views/web/pages/task/life-steps.js';
+import { taskTimelineSteps } from '../../../../src/views/web/pages/task/life-steps.js';
 
 const status = (
   state: 'TASK_STARTING' | 'TASK_RUNNING' | 'TASK_FAILED',
@@ -18,7 +18,7 @@ const at = (second: number) => new Date(1000 * second).toISOString();
 test('a life begins with the launch, and a check makes no step', () => {
   const facts = { state: 'TASK_RUNNING', since: at(12), launched_at: at(10), healthy: true } as const;
   const statuses = [status('TASK_STARTING', 11), status('TASK_RUNNING', 12), status('TASK_RUNNING', 20, true)];
-  expect(stepsOf(facts, statuses)).toEqual([
+  expect(taskTimelineSteps(facts, statuses)).toEqual([
     { state: 'TASK_STAGING', at: 10, healthy: null },
     { state: 'TASK_STARTING', at: 11, healthy: null },
     { state: 'TASK_RUNNING', at: 12, healthy: true },
@@ -27,9 +27,9 @@ test('a life begins with the launch, and a check makes no step', () => {
 
 test('a state that no status has told yet stands at the end', () => {
   const facts = { state: 'TASK_FAILED', since: at(30), launched_at: null, healthy: null } as const;
-  expect(stepsOf(facts, [status('TASK_RUNNING', 12)]).map(({ state }) => state)).toEqual([
+  expect(taskTimelineSteps(facts, [status('TASK_RUNNING', 12)]).map(({ state }) => state)).toEqual([
     'TASK_RUNNING',
     'TASK_FAILED',
   ]);
-  expect(stepsOf(facts, [])).toEqual([{ state: 'TASK_FAILED', at: 30, healthy: null }]);
+  expect(taskTimelineSteps(facts, [])).toEqual([{ state: 'TASK_FAILED', at: 30, healthy: null }]);
 });

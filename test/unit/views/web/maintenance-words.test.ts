@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { headline, whenText } from '../../../../src/views/web/pages/maintenance/words.js';
+import { maintenanceHeadline, windowTimeText } from '../../../../src/views/web/pages/maintenance/words.js';
 import type { MaintenanceWindow } from '../../../../src/views/web/protocol.js';
 
 /** In the zone of this process, as the browser's. */
@@ -17,18 +17,18 @@ describe('windows of maintenance', () => {
     ['2026-12-25T23:00:00', 7200, 'tomorrow 23:00 to Sat 26 Dec 01:00'],
     ['2026-12-28T15:00:00', null, 'Mon 28 Dec 15:00, no end'],
   ])('%s for %s s', (start, seconds, text) => {
-    expect(whenText({ start: at(start), seconds }, NOW)).toBe(text);
+    expect(windowTimeText({ start: at(start), seconds }, NOW)).toBe(text);
   });
 
   it('tell first of what is down, then of what is due, then of what comes', () => {
     const next = window('2026-12-24T15:00:00', 'DRAINING', [1, 3, 0, 0]);
     const due = window('2026-12-24T14:00:00', 'DRAINING', [1]);
     const down = window('2026-12-24T13:00:00', 'DOWN', [0, 0]);
-    expect(headline([], NOW)).toBe('No maintenance is planned');
-    expect(headline([next], NOW)).toBe(
+    expect(maintenanceHeadline([], NOW)).toBe('No maintenance is planned');
+    expect(maintenanceHeadline([next], NOW)).toBe(
       'Maintenance of node-0, node-1 and 2 more begins in 58m, 4 tasks still run there',
     );
-    expect(headline([due, next], NOW)).toBe('Maintenance of node-0 is due, 1 task still runs there');
-    expect(headline([down, due], NOW)).toBe('2 machines are down');
+    expect(maintenanceHeadline([due, next], NOW)).toBe('Maintenance of node-0 is due, 1 task still runs there');
+    expect(maintenanceHeadline([down, due], NOW)).toBe('2 machines are down');
   });
 });

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { drawSoon } from '../../../../src/views/web/live/pace.js';
+import { scheduleRender } from '../../../../src/views/web/live/pace.js';
 
 beforeEach(() => vi.useFakeTimers());
 afterEach(() => vi.useRealTimers());
@@ -12,11 +12,11 @@ test('what takes long is drawn seldom, and never lost', async () => {
     // As if the machine was busy.
     vi.advanceTimersByTime(100);
   };
-  drawSoon(draw);
-  drawSoon(draw);
+  scheduleRender(draw);
+  scheduleRender(draw);
   await vi.advanceTimersByTimeAsync(0);
   expect(drawnAt).toEqual([0]);
-  drawSoon(draw);
+  scheduleRender(draw);
   await vi.advanceTimersByTimeAsync(299);
   expect(drawnAt).toHaveLength(1);
   await vi.advanceTimersByTimeAsync(1);

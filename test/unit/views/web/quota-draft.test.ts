@@ -1,23 +1,23 @@
 import { describe, expect, it } from 'vitest';
 import type { Quota } from '../../../../src/views/facts/quota.js';
-import { commandOf, effectsOf, quotaFrom, UNTOUCHED } from '../../../../src/views/web/pages/role/quota-draft.js';
+import { quotaCommand, describeQuotaEffects, applyQuotaInput, EMPTY_QUOTA_INPUT } from '../../../../src/views/web/pages/role/quota-draft.js';
 
 const BEFORE: Quota = { guarantees: { cpus: 400 }, limits: { cpus: 500, mem: 8192 } };
 
 describe('a draft of a quota', () => {
   it('keeps what is not touched, takes away what is emptied, and reads sizes', () => {
-    expect(quotaFrom(BEFORE, UNTOUCHED)).toEqual(BEFORE);
-    expect(quotaFrom(BEFORE, { guarantees: { cpus: '420', mem: '1T' }, limits: { cpus: ' ' } })).toEqual({
+    expect(applyQuotaInput(BEFORE, EMPTY_QUOTA_INPUT)).toEqual(BEFORE);
+    expect(applyQuotaInput(BEFORE, { guarantees: { cpus: '420', mem: '1T' }, limits: { cpus: ' ' } })).toEqual({
       guarantees: { cpus: 420, mem: 1024 ** 2 },
       limits: { mem: 8192 },
     });
-    expect(quotaFrom(BEFORE, { guarantees: { cpus: 'many' }, limits: {} })).toMatchObject({
+    expect(applyQuotaInput(BEFORE, { guarantees: { cpus: 'many' }, limits: {} })).toMatchObject({
       message: expect.stringContaining('cpus: "many" is not a number'),
     });
   });
 
   it('is the command that does the same', () => {
-    const set = (wanted: Quota) => commandOf('web', BEFORE, wanted);
+    const set = (wanted: Quota) => quotaCommand('web', BEFORE, wanted);
     expect(set(BEFORE)).toBe('');
     expect(set({ guarantees: { cpus: 420, mem: 1024 }, limits: { mem: 8192 } })).toBe(
       'mesoctl quota set web --guarantee cpus=420,mem=1G --limit cpus=none',
@@ -26,12 +26,12 @@ describe('a draft of a quota', () => {
   });
 
   it('names the role as a shell takes it', () => {
-    expect(commandOf('*', BEFORE, { guarantees: {}, limits: {} })).toBe("mesoctl quota remove '*'");
+    expect(quotaCommand('*', BEFORE, { guarantees: {}, limits: {} })).toBe("mesoctl quota remove '*'");
   });
 
   it('says what is lacking, and what all guarantees come to', () => {
     const wanted: Quota = { guarantees: { cpus: 420 }, limits: {} };
-    const effects = effectsOf({
+    const effects = describeQuotaEffects({
       role: 'web',
       before: BEFORE,
       wanted,

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { pathOfThing } from '../../../../src/views/web/parts/thing-link.js';
-import { matchPath, pathOfOldLink, thingPath } from '../../../../src/views/web/shell/router.js';
+import { entityPath } from '../../../../src/views/web/parts/thing-link.js';
+import { matchPath, pathOfMesosUiLink, detailPath } from '../../../../src/views/web/shell/router.js';
 
 test('ids may hold any character, and come back as they were', () => {
-  const path = thingPath('tasks', 'f-1', 'a/b c%?#');
+  const path = detailPath('tasks', 'f-1', 'a/b c%?#');
   expect(matchPath('/tasks/:framework/:task', path)).toEqual({ framework: 'f-1', task: 'a/b c%?#' });
-  expect(pathOfThing('tasks', 'f-1/a/b c%?#')).toBe(path);
+  expect(entityPath('tasks', 'f-1/a/b c%?#')).toBe(path);
 });
 
 test('a path fits its own page only', () => {
@@ -26,4 +26,4 @@ test.each([
   ['#/', undefined],
   ['#main', undefined],
   ['', undefined],
-])("a link of Mesos' pages, %s, leads to %s", (hash, path) => expect(pathOfOldLink(hash)).toBe(path));
+])("a link of Mesos' pages, %s, leads to %s", (hash, path) => expect(pathOfMesosUiLink(hash)).toBe(path));

@@ -1,7 +1,7 @@
 /** Who is signed in, where answers come late. */
 import { afterEach, expect, it, vi } from 'vitest';
 import { deferred } from '../../../../src/runtime/deferred.js';
-import { askForPass, currentDoor, currentSession, signIn, signOut } from '../../../../src/views/web/live/session.js';
+import { fetchOneTimeToken, currentAccessState, currentSession, signIn, signOut } from '../../../../src/views/web/live/session.js';
 
 afterEach(() => vi.unstubAllGlobals());
 
@@ -15,11 +15,11 @@ it('a refusal of the session before does not end the new one', async () => {
   vi.stubGlobal('fetch', (path: string) =>
     path.endsWith('/login') ? Promise.resolve(Response.json({ key: 'k', user: 'vic' })) : passes.shift(),
   );
-  const pass = askForPass();
+  const pass = fetchOneTimeToken();
   expect(await signIn({ user: 'vic', password: 'secret' })).toBe('');
   refuse(new Response('', { status: 401 }));
   expect(await pass).toBe('p1');
-  expect([currentSession()?.user, currentDoor().kind]).toEqual(['vic', 'open']);
+  expect([currentSession()?.user, currentAccessState().kind]).toEqual(['vic', 'open']);
 });
 
 it('a pass for who has signed out meanwhile does not take the form away', async () => {
@@ -28,8 +28,8 @@ it('a pass for who has signed out meanwhile does not take the form away', async 
     path.endsWith('/pass') ? late.promise : Promise.resolve(Response.json({ key: 'k', user: 'vic' })),
   );
   await signIn({ user: 'vic', password: 'secret' });
-  const pass = askForPass();
+  const pass = fetchOneTimeToken();
   await signOut();
   late.resolve(Response.json({ pass: 'p1' }));
-  expect([await pass, currentDoor().kind]).toEqual([undefined, 'closed']);
+  expect([await pass, currentAccessState().kind]).toEqual([undefined, 'closed']);
 });

@@ -1,29 +1,29 @@
 /** Evaluates and formats check results. */
-import type { CheckFinding } from '../protocol.js';
+import type { TaskCheckResult } from '../protocol.js';
 
-export function isHealthy(finding: CheckFinding): boolean {
-  switch (finding.kind) {
+export function isHealthy(result: TaskCheckResult): boolean {
+  switch (result.kind) {
     case 'exited':
-      return finding.exitCode === 0;
+      return result.exitCode === 0;
     case 'answered':
-      return finding.statusCode >= 200 && finding.statusCode < 400;
+      return result.statusCode >= 200 && result.statusCode < 400;
     case 'connected':
-      return finding.succeeded;
+      return result.succeeded;
     default:
       return false;
   }
 }
 
 /** Formats a check result, for example `it answered 503`. */
-export function describeFinding(finding: CheckFinding): string {
-  switch (finding.kind) {
+export function describeCheckResult(result: TaskCheckResult): string {
+  switch (result.kind) {
     case 'exited':
-      return `its command exited with status ${finding.exitCode}${finding.said === undefined ? '' : `: ${finding.said}`}`;
+      return `its command exited with status ${result.exitCode}${result.said === undefined ? '' : `: ${result.said}`}`;
     case 'answered':
-      return `it answered ${finding.statusCode}`;
+      return `it answered ${result.statusCode}`;
     case 'connected':
-      return finding.succeeded ? 'it could be connected to' : `connecting failed: ${finding.why ?? 'refused'}`;
+      return result.succeeded ? 'it could be connected to' : `connecting failed: ${result.why ?? 'refused'}`;
     default:
-      return finding.message;
+      return result.message;
   }
 }

@@ -3,18 +3,18 @@
  * docs/protocol.md#checks-of-tasks.
  */
 import type { TaskChecks } from '../model/task-checks.js';
-import type { HealthTerms } from './timing.js';
+import type { HealthThresholds } from './timing.js';
 
-export interface HealthVerdict {
+export interface HealthDecision {
   readonly checks: TaskChecks;
   /** The health to report to the scheduler. Undefined if no update is needed. */
   readonly healthy?: boolean | undefined;
   readonly kill: boolean;
 }
 
-/** Handles a passed check. `told` is the health in the task's latest status. */
-export function onHealthy(checks: TaskChecks, told: boolean | undefined): HealthVerdict {
-  const healthy = told === true ? undefined : true;
+/** Handles a passed check. `lastReported` is the health in the task's latest status. */
+export function onHealthy(checks: TaskChecks, lastReported: boolean | undefined): HealthDecision {
+  const healthy = lastReported === true ? undefined : true;
   return { checks: { ...checks, failures: 0, hasBeenHealthy: true }, healthy, kill: false };
 }
 
@@ -22,7 +22,7 @@ export function onHealthy(checks: TaskChecks, told: boolean | undefined): Health
  * Handles a failed check. Every failure outside the grace period is reported. `elapsedMs` is the time since the task
  * started running.
  */
-export function onUnhealthy(checks: TaskChecks, terms: HealthTerms, elapsedMs: number): HealthVerdict {
+export function onUnhealthy(checks: TaskChecks, terms: HealthThresholds, elapsedMs: number): HealthDecision {
   const isStarting = !checks.hasBeenHealthy && terms.graceMs > 0 && elapsedMs <= terms.graceMs;
   if (isStarting) return { checks, kill: false };
   const failures = checks.failures + 1;

@@ -6,14 +6,14 @@ import type * as mesos from '../../../../wire/gen/mesos.js';
 import { MAX_PENDING_CHECK_UPDATES, MIN_CHECK_INTERVAL_MS } from '../limits.js';
 import { newChecks } from '../model/task-checks.js';
 import type { TaskRun } from '../model/task-run.js';
-import type { CheckFinding, CheckKind } from '../protocol.js';
-import { placeOf } from '../step/place.js';
+import type { TaskCheckResult, CheckKind } from '../protocol.js';
+import { taskLocationOf } from '../step/place.js';
 import { checkStatusOf, isSameCheckStatus } from '../tasks/check-status.js';
 import type { TaskContext } from '../tasks/context.js';
 import { reportAgain } from '../tasks/report.js';
-import { describeFinding, isHealthy } from './finding.js';
+import { describeCheckResult, isHealthy } from './finding.js';
 import { onHealthy, onUnhealthy } from './health.js';
-import { healthTermsOf, timingOf } from './timing.js';
+import { healthThresholdsOf, timingOf } from './timing.js';
 
 const KINDS: readonly CheckKind[] = ['check', 'health'];
 
@@ -44,7 +44,7 @@ export function onCheckDue(context: TaskContext, task: TaskRun, kind: CheckKind)
   const timing = timingOf(checksOf(task), kind);
   const framework = state.frameworks.get(task.frameworkId);
   if (timing === undefined || framework === undefined || !isChecked(task)) return;
-  const place = placeOf(context, framework, task);
+  const place = taskLocationOf(context, framework, task);
   out.emit({
     type: 'now',
     kind: 'check',
@@ -58,17 +58,17 @@ export function onCheckDue(context: TaskContext, task: TaskRun, kind: CheckKind)
 }
 
 /** Applies a check result and returns whether the task must be killed. Late results are ignored. */
-export function takeFinding(context: TaskContext, task: TaskRun, kind: CheckKind, finding: CheckFinding): boolean {
+export function applyCheckResult(context: TaskContext, task: TaskRun, kind: CheckKind, result: TaskCheckResult): boolean {
   const timing = timingOf(checksOf(task), kind);
   if (timing === undefined || !isChecked(task)) return false;
-  const isFailingHealth = kind === 'health' && (finding.kind === 'unavailable' || !isHealthy(finding));
+  const isFailingHealth = kind === 'health' && (result.kind === 'unavailable' || !isHealthy(result));
   arm(context, task, kind, (isFailingHealth ? startIntervalMs(context, task) : undefined) ?? timing.intervalMs);
-  if (finding.kind === 'unavailable') {
-    context.out.log('info', 'a check could not run', { taskId: task.taskId, kind, reason: finding.message });
+  if (result.kind === 'unavailable') {
+    context.out.log('info', 'a check could not run', { taskId: task.taskId, kind, reason: result.message });
     return false;
   }
-  if (kind === 'health') return judgeHealth(context, task, finding);
-  tellCheck(context, task, finding);
+  if (kind === 'health') return evaluateHealth(context, task, result);
+  reportCheckStatus(context, task, result);
   return false;
 }
 
@@ -80,7 +80,7 @@ function checksOf({ image, info }: TaskRun): Pick<mesos.TaskInfo, 'check' | 'hea
 /** Returns the shorter interval of an image's HEALTHCHECK while the task starts, and otherwise undefined. */
 function startIntervalMs({ now }: TaskContext, { checkedSinceMs, checks, image }: TaskRun): number | undefined {
   if (image?.health_check === undefined || checks?.hasBeenHealthy === true) return undefined;
-  const isStarting = now.monotonicMs - checkedSinceMs <= healthTermsOf(image.health_check).graceMs;
+  const isStarting = now.monotonicMs - checkedSinceMs <= healthThresholdsOf(image.health_check).graceMs;
   return isStarting ? Math.max(MIN_CHECK_INTERVAL_MS, 1000 * (image.start_interval_seconds ?? 0)) : undefined;
 }
 
@@ -89,44 +89,44 @@ function isChecked({ container }: TaskRun): boolean {
 }
 
 /** Reports the check status if it changed. A check that never produced a result causes no update. */
-function tellCheck(context: TaskContext, task: TaskRun, finding: CheckFinding): void {
+function reportCheckStatus(context: TaskContext, task: TaskRun, result: TaskCheckResult): void {
   const { check } = task.info;
   if (check === undefined) return;
-  const status = checkStatusOf(check, finding);
+  const status = checkStatusOf(check, result);
   if (isSameCheckStatus(task.statuses.at(-1)?.check_status, status)) return;
-  tell(context, task, { reason: 'REASON_TASK_CHECK_STATUS_UPDATED', check_status: status });
+  sendCheckUpdate(context, task, { reason: 'REASON_TASK_CHECK_STATUS_UPDATED', check_status: status });
 }
 
-function judgeHealth(context: TaskContext, task: TaskRun, finding: CheckFinding): boolean {
+function evaluateHealth(context: TaskContext, task: TaskRun, result: TaskCheckResult): boolean {
   const { checks } = task;
   const info = checksOf(task);
   if (checks === undefined || info.health_check === undefined) return false;
-  const terms = healthTermsOf(info.health_check);
-  const { kill, ...verdict } = isHealthy(finding)
+  const terms = healthThresholdsOf(info.health_check);
+  const { kill, ...verdict } = isHealthy(result)
     ? onHealthy(checks, task.statuses.at(-1)?.healthy)
     : onUnhealthy(checks, terms, context.now.monotonicMs - task.checkedSinceMs);
   task.checks = verdict.checks;
   if (verdict.healthy !== undefined)
-    tell(context, task, {
+    sendCheckUpdate(context, task, {
       reason: 'REASON_TASK_HEALTH_CHECK_STATUS_UPDATED',
       healthy: verdict.healthy,
-      message: verdict.healthy ? undefined : failureText(verdict.checks.failures, terms.consecutiveFailures, finding),
+      message: verdict.healthy ? undefined : failureText(verdict.checks.failures, terms.consecutiveFailures, result),
     });
   return kill;
 }
 
 /** `Health check failed (2 of 3): it answered 503` */
-function failureText(failures: number, most: number, finding: CheckFinding): string {
-  return `Health check failed (${failures} of ${Math.max(1, most)}): ${describeFinding(finding)}`;
+function failureText(failures: number, maxFailures: number, result: TaskCheckResult): string {
+  return `Health check failed (${failures} of ${Math.max(1, maxFailures)}): ${describeCheckResult(result)}`;
 }
 
 /**
  * Sends a check update unless too many are unacknowledged, so that a disconnected scheduler cannot fill the disk. The
  * latest result is reported once the backlog shrinks.
  */
-function tell(context: TaskContext, task: TaskRun, news: Partial<mesos.TaskStatus>): void {
+function sendCheckUpdate(context: TaskContext, task: TaskRun, update: Partial<mesos.TaskStatus>): void {
   const pending = context.streams.countOf(task.frameworkId, task.taskId);
-  if (pending < MAX_PENDING_CHECK_UPDATES) reportAgain(context, task, news);
+  if (pending < MAX_PENDING_CHECK_UPDATES) reportAgain(context, task, update);
   else context.out.saveTask(task, 'process');
 }
 

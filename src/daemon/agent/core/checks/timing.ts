@@ -11,7 +11,7 @@ export interface CheckTiming {
   readonly timeoutMs: number;
 }
 
-export interface HealthTerms {
+export interface HealthThresholds {
   /** Period after the task starts in which failures are ignored, until the first success. */
   readonly graceMs: number;
   readonly consecutiveFailures: number;
@@ -33,7 +33,7 @@ export function timingOf(
   };
 }
 
-export function healthTermsOf(check: mesos.HealthCheck): HealthTerms {
+export function healthThresholdsOf(check: mesos.HealthCheck): HealthThresholds {
   return {
     graceMs: 1000 * (check.grace_period_seconds ?? 10),
     consecutiveFailures: check.consecutive_failures ?? 3,

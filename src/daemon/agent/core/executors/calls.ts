@@ -6,26 +6,26 @@ import type { ExecutorRun } from '../model/executor-run.js';
 import { sendWhenDurable } from '../step/context.js';
 import type { TaskContext } from '../tasks/context.js';
 import { subscribe } from './subscription.js';
-import { takeUpdate } from './updates.js';
+import { handleExecutorUpdate } from './updates.js';
 
-export interface Speaker {
+export interface CallingExecutor {
   readonly executor: ExecutorRun;
   readonly program: ExecutorProgram;
 }
 
 /** Handles a well-formed call. `id` is the request id from the event. */
 export function handleExecutorCall(context: TaskContext, id: number, call: executor.Call): void {
-  const speaker = findSpeaker(context, call);
+  const caller = findCallingExecutor(context, call);
   // Heartbeats are accepted even from unknown executors.
-  const rejection = isRejection(speaker) && call.type !== 'HEARTBEAT' ? speaker : undefined;
+  const rejection = isRejection(caller) && call.type !== 'HEARTBEAT' ? caller : undefined;
   context.out.emit({ type: 'now', kind: 'answer-executor', id, rejection });
-  if (isRejection(speaker)) return;
-  if (call.subscribe !== undefined && call.type === 'SUBSCRIBE') subscribe(context, speaker, id, call.subscribe);
-  else if (call.update !== undefined && call.type === 'UPDATE') takeUpdate(context, speaker, call.update.status);
+  if (isRejection(caller)) return;
+  if (call.subscribe !== undefined && call.type === 'SUBSCRIBE') subscribe(context, caller, id, call.subscribe);
+  else if (call.update !== undefined && call.type === 'UPDATE') handleExecutorUpdate(context, caller, call.update.status);
   else if (call.message !== undefined && call.type === 'MESSAGE') passToScheduler(context, call, call.message);
 }
 
-function findSpeaker({ state }: TaskContext, call: executor.Call): Speaker | Rejection {
+function findCallingExecutor({ state }: TaskContext, call: executor.Call): CallingExecutor | Rejection {
   const framework = state.frameworks.get(call.framework_id.value);
   if (framework === undefined) return reject('invalid', 'Framework cannot be found');
   const found = framework.executors.get(call.executor_id.value);

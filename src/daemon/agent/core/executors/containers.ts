@@ -11,25 +11,25 @@ import { executorOf, programIn, tasksIn } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
 import {
   expiredGraceSeconds,
-  neverBegan,
-  type Outcome,
+  neverStarted,
+  type TaskOutcome,
   outcomeOfExecutorEnd,
   outcomeOfLostContainer,
-  outcomeOfMember,
+  outcomeOfGroupTask,
   outcomeOfPreemption,
   outcomeOfTermination,
   outcomeOfUnknownUser,
 } from '../tasks/ending.js';
-import { report, reportStarting } from '../tasks/report.js';
-import { settleTasks } from './deliver.js';
+import { reportTaskStatus, reportStarting } from '../tasks/report.js';
+import { advanceTaskDelivery } from './deliver.js';
 import { endContainer } from './end.js';
 import { launchMembersAgain } from './groups.js';
-import { beginKill, failedLaunch, findVerdict } from './kill.js';
-import { launchAgain } from './launch.js';
+import { beginKill, failedLaunch, findAgentKillOutcome } from './kill.js';
+import { relaunchContainer } from './launch.js';
 
 type FoundProcess = Pick<ContainerProcess, 'pid' | 'networks' | 'description'>;
 
-const RUNNING: Outcome = { state: 'TASK_RUNNING', source: 'SOURCE_EXECUTOR' };
+const RUNNING: TaskOutcome = { state: 'TASK_RUNNING', source: 'SOURCE_EXECUTOR' };
 
 export function onImageInspected({ out, state }: TaskContext, containerId: string, image: TaskRun['image']): void {
   const container = state.liveContainers.get(containerId);
@@ -77,7 +77,7 @@ export function becomeRunning(context: TaskContext, container: ContainerRun, fou
   else if (programIn(context.state, container) === undefined) {
     reportRunning(context, container, found.description);
     for (const task of tasksIn(context.state, container)) beginChecks(context, task);
-  } else settleTasks(context, executorOf(context.state, container));
+  } else advanceTaskDelivery(context, executorOf(context.state, container));
 }
 
 /**
@@ -112,8 +112,8 @@ export function onLaunchFailed(
 export function onTerminated(context: TaskContext, termination: ContainerTermination): void {
   const container = context.state.liveContainers.get(termination.containerId);
   if (container === undefined) return;
-  if (neverBegan(termination)) {
-    if (container.parentId === undefined) launchAgain(context, container);
+  if (neverStarted(termination)) {
+    if (container.parentId === undefined) relaunchContainer(context, container);
     else launchMembersAgain(context, executorOf(context.state, container), tasksIn(context.state, container));
     return;
   }
@@ -138,7 +138,7 @@ export function endTerminated(
   const [task] = tasksIn(context.state, container);
   // The Docker executor of Mesos says "Container" in its messages.
   const what = bringsOwnImage(task?.info.container) ? 'Container' : 'Command';
-  const ofTask = container.parentId === undefined ? outcomeOfTermination : outcomeOfMember;
+  const ofTask = container.parentId === undefined ? outcomeOfTermination : outcomeOfGroupTask;
   const outcome =
     programIn(context.state, container) === undefined
       ? (outcomeOfPreemption(termination, kill, isAware) ?? {
@@ -154,7 +154,7 @@ export function endTerminated(
  * of any pending kill.
  */
 export function endLost(context: TaskContext, container: ContainerRun, rebooted: boolean): void {
-  const verdict = rebooted ? undefined : findVerdict(context, container);
+  const verdict = rebooted ? undefined : findAgentKillOutcome(context, container);
   // A pending kill of a custom executor does not reveal how its tasks terminated.
   const kill = programIn(context.state, container) === undefined ? container.kill : undefined;
   endContainer(context, container, verdict ?? outcomeOfLostContainer(kill, rebooted));
@@ -163,7 +163,7 @@ export function endLost(context: TaskContext, container: ContainerRun, rebooted:
 function reportRunning(context: TaskContext, container: ContainerRun, description?: Uint8Array): void {
   reportStartingIn(context, container);
   for (const task of tasksIn(context.state, container))
-    if (task.state !== 'TASK_RUNNING') report(context, task, { ...RUNNING, data: description });
+    if (task.state !== 'TASK_RUNNING') reportTaskStatus(context, task, { ...RUNNING, data: description });
 }
 
 /** A custom executor reports the states of its tasks itself. */

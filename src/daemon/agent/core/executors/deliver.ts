@@ -4,22 +4,22 @@
  */
 import { isTerminal } from '../../../../wire/task-state.js';
 import { MAX_RECEIVED_UUIDS } from '../limits.js';
-import { findMark } from '../model/driver-past.js';
-import { type ExecutorProgram, listens, type ProgramDriver } from '../model/executor-program.js';
+import { findHighWaterMark } from '../model/driver-past.js';
+import { type ExecutorProgram, isExecutorConnected, type ProgramDriver } from '../model/executor-program.js';
 import type { ExecutorRun } from '../model/executor-run.js';
 import { type FrameworkRecord, findCompleted } from '../model/framework.js';
 import type { TaskRun } from '../model/task-run.js';
 import type { AgentEvent } from '../protocol.js';
 import { executorOf, liveTasksOf, undeliveredWith } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
-import type { Outcome } from '../tasks/ending.js';
-import { report } from '../tasks/report.js';
+import type { TaskOutcome } from '../tasks/ending.js';
+import { reportTaskStatus } from '../tasks/report.js';
 import { killContainer } from './kill.js';
-import { missingResources, neededOf } from './launch.js';
+import { missingResources, requiredCheckpointedResources } from './launch.js';
 import { resize } from './size.js';
-import { tellProgram } from './tell.js';
+import { sendToExecutor } from './tell.js';
 
-export const GROUP_FOR_DRIVER: Outcome = {
+export const GROUP_FOR_DRIVER: TaskOutcome = {
   state: 'TASK_FAILED',
   source: 'SOURCE_AGENT',
   reason: 'REASON_TASK_GROUP_INVALID',
@@ -37,32 +37,32 @@ export function addToExecutor(
   // The executor may resend updates of an earlier task with this id.
   task.receivedUuids = findCompleted(framework, task.taskId)?.receivedUuids ?? [];
   context.out.saveTask(task, 'machine');
-  if (task.group !== undefined && executor.program?.driver !== undefined) report(context, task, GROUP_FOR_DRIVER);
-  else awaitItsResources(context, framework, executor, task);
+  if (task.group !== undefined && executor.program?.driver !== undefined) reportTaskStatus(context, task, GROUP_FOR_DRIVER);
+  else awaitTaskResources(context, framework, executor, task);
 }
 
 /** Holds the task until pending operations have created its reservations and volumes. */
-export function awaitItsResources(
+export function awaitTaskResources(
   context: TaskContext,
   framework: FrameworkRecord,
   executor: ExecutorRun,
   task: TaskRun,
 ): void {
-  const needed = neededOf([task.info]);
+  const needed = requiredCheckpointedResources([task.info]);
   const enter = () => {
     if (isTerminal(task.state)) return;
-    const missing = missingResources(context, framework, needed) ?? findFallen(executor, task);
+    const missing = missingResources(context, framework, needed) ?? findGroupFailure(executor, task);
     if (missing === undefined) task.delivery = 'waits';
-    else for (const one of undeliveredWith(executor, task)) report(context, one, missing);
-    settleTasks(context, executor);
+    else for (const one of undeliveredWith(executor, task)) reportTaskStatus(context, one, missing);
+    advanceTaskDelivery(context, executor);
   };
   task.delivery = 'held';
   if (needed.isEmpty || !context.operations.isBusy) enter();
-  else context.operations.afterwards(enter);
+  else context.operations.runAfterPending(enter);
 }
 
 /** Returns the outcome of a task in the same group that terminated before delivery, if any. */
-function findFallen({ tasks }: ExecutorRun, { group }: TaskRun): Outcome | undefined {
+function findGroupFailure({ tasks }: ExecutorRun, { group }: TaskRun): TaskOutcome | undefined {
   const isFallen = (other: TaskRun) => other.group === group && other.delivery !== 'sent' && isTerminal(other.state);
   const fallen = group === undefined ? undefined : [...tasks.values()].find(isFallen)?.statuses.at(-1);
   return fallen && { state: fallen.state, source: 'SOURCE_AGENT', reason: fallen.reason, message: fallen.message };
@@ -72,7 +72,7 @@ function findFallen({ tasks }: ExecutorRun, { group }: TaskRun): Outcome | undef
  * Delivers ready tasks and resizes the container for waiting ones. Call it when the executor's tasks change and when it
  * subscribes.
  */
-export function settleTasks(context: TaskContext, executor: ExecutorRun): void {
+export function advanceTaskDelivery(context: TaskContext, executor: ExecutorRun): void {
   const { container, program } = executor;
   if (program === undefined || container.phase === 'over' || container.kill !== undefined) return;
   for (const task of liveTasksOf(executor)) if (task.delivery === 'fits') deliver(context, executor, program, task);
@@ -107,7 +107,7 @@ export function onResized(
     if (cause !== undefined) failForVolume(context, executor, task, cause);
     else if (task.delivery === 'waits') task.delivery = 'fits';
   }
-  settleTasks(context, executor);
+  advanceTaskDelivery(context, executor);
 }
 
 /** Fails the task and its group. The executor's other tasks keep running, and an executor that was launched only for this task is destroyed. */
@@ -115,7 +115,7 @@ function failForVolume(context: TaskContext, executor: ExecutorRun, task: TaskRu
   if (isTerminal(task.state)) return;
   const reason = 'REASON_CONTAINER_UPDATE_FAILED';
   for (const one of undeliveredWith(executor, task))
-    report(context, one, { state: 'TASK_FAILED', source: 'SOURCE_AGENT', reason, message });
+    reportTaskStatus(context, one, { state: 'TASK_FAILED', source: 'SOURCE_AGENT', reason, message });
   executor.isSizeStale = true;
   const isUnneeded = executor.program?.gotTask === false && liveTasksOf(executor).length === 0;
   if (isUnneeded && executor.container.kill === undefined)
@@ -124,10 +124,10 @@ function failForVolume(context: TaskContext, executor: ExecutorRun, task: TaskRu
 
 function deliver(context: TaskContext, executor: ExecutorRun, program: ExecutorProgram, task: TaskRun): void {
   const tasks = undeliveredWith(executor, task);
-  if (!listens(program) || tasks.some(({ delivery }) => delivery !== 'fits')) return;
+  if (!isExecutorConnected(program) || tasks.some(({ delivery }) => delivery !== 'fits')) return;
   for (const one of tasks) {
     one.delivery = 'sent';
-    if (program.driver !== undefined) setApart(one, program.driver);
+    if (program.driver !== undefined) markEarlierUpdates(one, program.driver);
     context.out.saveTask(one, 'process');
   }
   if (!program.gotTask) {
@@ -135,7 +135,7 @@ function deliver(context: TaskContext, executor: ExecutorRun, program: ExecutorP
     context.out.saveExecutor(executor, 'process');
   }
   const infos = tasks.map(({ info }) => info);
-  tellProgram(
+  sendToExecutor(
     context,
     program,
     task.group === undefined
@@ -148,8 +148,8 @@ function deliver(context: TaskContext, executor: ExecutorRun, program: ExecutorP
  * Records how to recognize updates of earlier tasks with the same id, which the driver may resend
  * (repeated-updates.ts).
  */
-function setApart(task: TaskRun, { past }: ProgramDriver): void {
-  const mark = findMark(past, task.taskId);
+function markEarlierUpdates(task: TaskRun, { past }: ProgramDriver): void {
+  const mark = findHighWaterMark(past, task.taskId);
   task.namesakesUntil = mark?.time;
   task.receivedUuids = [...task.receivedUuids, ...(mark?.uuids ?? [])].slice(-MAX_RECEIVED_UUIDS);
 }

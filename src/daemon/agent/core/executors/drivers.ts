@@ -5,25 +5,25 @@
  */
 import { formatDuration } from '../../../../base/text/duration.js';
 import type * as executor from '../../../../wire/gen/executor.js';
-import { DRIVER_AWAY_MS, DRIVER_RECALL_MAX_MS, DRIVER_RECALL_MIN_MS } from '../limits.js';
-import { noteUpdate } from '../model/driver-past.js';
+import { DRIVER_RECONNECT_TIMEOUT_MS, DRIVER_RECONNECT_MAX_MS, DRIVER_RECONNECT_MIN_MS } from '../limits.js';
+import { recordDriverUpdate } from '../model/driver-past.js';
 import { createDriver, type ProgramDriver } from '../model/executor-program.js';
 import type { ExecutorRun } from '../model/executor-run.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { DriverCall } from '../protocol.js';
 import { executorOf, liveTasksOf } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
-import { report } from '../tasks/report.js';
-import { passToScheduler, type Speaker } from './calls.js';
+import { reportTaskStatus } from '../tasks/report.js';
+import { passToScheduler, type CallingExecutor } from './calls.js';
 import { GROUP_FOR_DRIVER } from './deliver.js';
 import { killContainer } from './kill.js';
-import { sortRepeated } from './repeated-updates.js';
+import { classifyResentUpdates } from './repeated-updates.js';
 import { stopExecutor } from './stop.js';
-import { catchUp, greet, isToEnd } from './subscription.js';
-import { tellDriver, tellProgram } from './tell.js';
-import { acknowledge, takeUpdate } from './updates.js';
+import { catchUp, sendSubscribed, mustShutDown } from './subscription.js';
+import { sendToDriver, sendToExecutor } from './tell.js';
+import { acknowledge, handleExecutorUpdate } from './updates.js';
 
-interface Caller extends Speaker {
+interface Caller extends CallingExecutor {
   readonly framework: FrameworkRecord;
 }
 
@@ -56,7 +56,7 @@ function findCaller({ state }: TaskContext, { call, from }: DriverCall): Caller 
 }
 
 /** Whether the executor has never registered, through either protocol or with any earlier agent process. */
-function isExpected({ program }: Speaker): boolean {
+function isExpected({ program }: CallingExecutor): boolean {
   return program.driver === undefined && !program.hasSubscribed && !program.gotTask;
 }
 
@@ -68,14 +68,14 @@ function register(context: TaskContext, caller: Caller, { from: { isEncrypted, p
   program.hasSubscribed = true;
   context.timers.cancel(program.timer);
   context.out.saveExecutor(executor, 'process');
-  if (isToEnd(context, framework, executor)) {
-    tellProgram(context, program, { type: 'SHUTDOWN' });
+  if (mustShutDown(context, framework, executor)) {
+    sendToExecutor(context, program, { type: 'SHUTDOWN' });
     return;
   }
-  greet(context, framework, executor, program);
+  sendSubscribed(context, framework, executor, program);
   for (const task of liveTasksOf(executor).filter(({ group }) => group !== undefined)) {
     executor.isSizeStale = true;
-    report(context, task, GROUP_FOR_DRIVER);
+    reportTaskStatus(context, task, GROUP_FOR_DRIVER);
   }
   catchUp(context, framework, caller, {});
 }
@@ -90,8 +90,8 @@ function takeCall(context: TaskContext, caller: Caller, driver: ProgramDriver, c
     context.out.log('warn', 'an executor that reports TASK_STAGING is shut down', { frameworkId, executorId });
     stopExecutor(context, caller.executor, 'SCHEDULER');
   } else if (update !== undefined) {
-    noteUpdate(driver.past, update.status);
-    takeUpdate(context, caller, update.status);
+    recordDriverUpdate(driver.past, update.status);
+    handleExecutorUpdate(context, caller, update.status);
   }
 }
 
@@ -107,13 +107,13 @@ function reregister(
   program.hasSubscribed = true;
   context.timers.cancel(program.timer);
   context.timers.cancel(driver.recallTimer);
-  const isEnding = isToEnd(context, framework, executor);
-  tellDriver(context, driver, isEnding ? { type: 'SHUTDOWN' } : { type: 'REREGISTERED' });
-  for (const { status } of unacknowledged_updates) noteUpdate(driver.past, status);
-  const { fresh, old } = sortRepeated(executor, unacknowledged_updates);
+  const isEnding = mustShutDown(context, framework, executor);
+  sendToDriver(context, driver, isEnding ? { type: 'SHUTDOWN' } : { type: 'REREGISTERED' });
+  for (const { status } of unacknowledged_updates) recordDriverUpdate(driver.past, status);
+  const { fresh, old } = classifyResentUpdates(executor, unacknowledged_updates);
   // Acknowledge before sending tasks: a driver retains a task id until it is acknowledged, and aborts on a duplicate.
   for (const { status } of old) acknowledge(context, program, status);
-  if (isEnding) for (const { status } of fresh) takeUpdate(context, caller, status);
+  if (isEnding) for (const { status } of fresh) handleExecutorUpdate(context, caller, status);
   else catchUp(context, framework, caller, { unacknowledged_tasks, unacknowledged_updates: fresh });
 }
 
@@ -128,19 +128,19 @@ export function onDriverLost(context: TaskContext, containerId: string): void {
   const program = executor?.program;
   if (executor === undefined || program?.driver === undefined || !program.hasSubscribed) return;
   program.hasSubscribed = false;
-  program.timer = timers.arm(now.monotonicMs + DRIVER_AWAY_MS, { kind: 'driver-away', executor });
-  awaitRecall(context, executor, program.driver, DRIVER_RECALL_MIN_MS);
+  program.timer = timers.arm(now.monotonicMs + DRIVER_RECONNECT_TIMEOUT_MS, { kind: 'driver-away', executor });
+  scheduleReconnect(context, executor, program.driver, DRIVER_RECONNECT_MIN_MS);
 }
 
 /** Sends Reconnect with backoff until the driver answers. Old drivers may send their answer on a dead connection. */
-export function recallDriver(context: TaskContext, executor: ExecutorRun, waitMs = DRIVER_RECALL_MIN_MS): void {
+export function requestDriverReconnect(context: TaskContext, executor: ExecutorRun, waitMs = DRIVER_RECONNECT_MIN_MS): void {
   const driver = executor.program?.driver;
   if (driver === undefined) return;
-  tellDriver(context, driver, { type: 'RECONNECT' });
-  awaitRecall(context, executor, driver, Math.min(2 * waitMs, DRIVER_RECALL_MAX_MS));
+  sendToDriver(context, driver, { type: 'RECONNECT' });
+  scheduleReconnect(context, executor, driver, Math.min(2 * waitMs, DRIVER_RECONNECT_MAX_MS));
 }
 
-function awaitRecall({ now, timers }: TaskContext, executor: ExecutorRun, driver: ProgramDriver, waitMs: number): void {
+function scheduleReconnect({ now, timers }: TaskContext, executor: ExecutorRun, driver: ProgramDriver, waitMs: number): void {
   driver.recallTimer = timers.arm(now.monotonicMs + waitMs, { kind: 'driver-recall', executor, waitMs });
 }
 
@@ -148,8 +148,8 @@ function awaitRecall({ now, timers }: TaskContext, executor: ExecutorRun, driver
  * Destroys an unreachable executor, which can no longer launch or kill tasks. One that is already being killed keeps
  * its grace period.
  */
-export function onDriverAway(context: TaskContext, { container, program }: ExecutorRun): void {
+export function onDriverUnreachable(context: TaskContext, { container, program }: ExecutorRun): void {
   if (container.kill !== undefined) return;
-  const message = `Executor was not reached at ${program?.driver?.address.pid} for ${formatDuration(DRIVER_AWAY_MS)}`;
+  const message = `Executor was not reached at ${program?.driver?.address.pid} for ${formatDuration(DRIVER_RECONNECT_TIMEOUT_MS)}`;
   killContainer(context, container, { cause: 'EXECUTOR_AWAY', graceMs: 0, message });
 }

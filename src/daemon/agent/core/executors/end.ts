@@ -13,9 +13,9 @@ import { type FrameworkRecord, rememberCompleted, rememberExecutor, retireFramew
 import type { TaskRun } from '../model/task-run.js';
 import { executorOf, liveTasksOf, tasksIn } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
-import type { Outcome } from '../tasks/ending.js';
-import { report } from '../tasks/report.js';
-import { endStream, forgetDriver, tellEnd, UNKNOWN_STATUS } from './tell.js';
+import type { TaskOutcome } from '../tasks/ending.js';
+import { reportTaskStatus } from '../tasks/report.js';
+import { endStream, forgetDriver, reportExecutorExit, UNKNOWN_STATUS } from './tell.js';
 
 /**
  * Marks the container and its tasks as terminated. Repeated calls do nothing. `waitStatus` is the wait status of its
@@ -24,17 +24,17 @@ import { endStream, forgetDriver, tellEnd, UNKNOWN_STATUS } from './tell.js';
 export function endContainer(
   context: TaskContext,
   container: ContainerRun,
-  outcome: Outcome,
+  outcome: TaskOutcome,
   waitStatus?: number,
 ): void {
   if (container.phase === 'over') return;
   const tasks = tasksIn(context.state, container);
   for (const task of tasks) {
-    if (!isTerminal(task.state)) report(context, task, outcome);
+    if (!isTerminal(task.state)) reportTaskStatus(context, task, outcome);
     context.timers.cancel(task.completionTimer);
     endChecks(context, task);
   }
-  settleContainer(context, container);
+  markContainerExited(context, container);
   if (container.parentId !== undefined) context.state.changedMembers.push(...tasks);
   const executor = executorOf(context.state, container);
   if (executor.container === container) {
@@ -61,7 +61,7 @@ function endExecutor(context: TaskContext, executor: ExecutorRun, status: number
     program.resizingFor = undefined;
   }
   context.out.saveExecutor(executor, 'machine');
-  tellEnd(context, info, { framework_id: { value: frameworkId }, executor_id: { value: executorId }, status });
+  reportExecutorExit(context, info, { framework_id: { value: frameworkId }, executor_id: { value: executorId }, status });
   const framework = context.state.frameworks.get(frameworkId);
   if (framework !== undefined && executor.tasks.size === 0) completeExecutor(context, framework, executor);
 }
@@ -70,23 +70,23 @@ function endExecutor(context: TaskContext, executor: ExecutorRun, status: number
  * Terminates a built-in executor without live tasks once their terminal updates are acknowledged, as in Mesos. The
  * scheduler thus sees those updates first and can launch another group on the executor.
  */
-export function endIdle(context: TaskContext, executor: ExecutorRun): void {
+export function terminateIfIdle(context: TaskContext, executor: ExecutorRun): void {
   if (executor.container.phase === 'over' || liveTasksOf(executor).length > 0) return;
   const atMs = context.now.monotonicMs + EXECUTOR_IDLE_MS;
   // An agent that shuts down for good gets no more acknowledgements.
-  if (executor.tasks.size === 0 || context.state.ending !== undefined) endBuiltIn(context, executor);
+  if (executor.tasks.size === 0 || context.state.ending !== undefined) terminateBuiltInExecutor(context, executor);
   else executor.idleTimer ??= context.timers.arm(atMs, { kind: 'executor-idle', executor });
 }
 
 /** Terminates the built-in executor after the last acknowledgement or the idle timeout. */
-export function endBuiltIn(context: TaskContext, executor: ExecutorRun): void {
+export function terminateBuiltInExecutor(context: TaskContext, executor: ExecutorRun): void {
   executor.container.phase = 'over';
   context.state.endedExecutors += 1;
   endExecutor(context, executor, 0);
 }
 
 /** Marks the container as exited and removes its kill timer and checkpoint row. */
-function settleContainer({ out, state, timers }: TaskContext, container: ContainerRun): void {
+function markContainerExited({ out, state, timers }: TaskContext, container: ContainerRun): void {
   container.phase = 'over';
   container.pid = undefined;
   timers.cancel(container.killTimer);
@@ -107,7 +107,7 @@ export function completeTask(context: TaskContext, task: TaskRun): void {
   executor.tasks.delete(task.taskId);
   if (executor.tasks.size > 0) return;
   if (executor.container.phase === 'over') completeExecutor(context, framework, executor);
-  else if (isBuiltIn(executor)) endIdle(context, executor);
+  else if (isBuiltIn(executor)) terminateIfIdle(context, executor);
 }
 
 /** Moves the executor to the history, and also the framework if this was its last executor. */

@@ -14,16 +14,16 @@ import type { FrameworkRecord } from '../model/framework.js';
 import type { TaskRun } from '../model/task-run.js';
 import type { AgentState } from '../step/context.js';
 import { liveTasksOf } from '../step/live.js';
-import { placeOf } from '../step/place.js';
+import { taskLocationOf } from '../step/place.js';
 import type { TaskContext } from '../tasks/context.js';
-import { report } from '../tasks/report.js';
-import { endContainer, endIdle } from './end.js';
+import { reportTaskStatus } from '../tasks/report.js';
+import { endContainer, terminateIfIdle } from './end.js';
 import { failedLaunch, killContainer } from './kill.js';
-import { armCompletion, missingResources, neededOf, renewContainer } from './launch.js';
+import { armCompletion, missingResources, requiredCheckpointedResources, renewContainer } from './launch.js';
 import { resize, sizeOf } from './size.js';
 
 /** Task states that terminate the whole group. */
-const BREAKING: ReadonlySet<mesos.TaskState> = new Set<mesos.TaskState>(['TASK_FAILED', 'TASK_KILLED']);
+const GROUP_FAILURE_STATES: ReadonlySet<mesos.TaskState> = new Set<mesos.TaskState>(['TASK_FAILED', 'TASK_KILLED']);
 
 /** Launches the tasks of a group once their reservations and volumes exist. */
 export function launchMembers(
@@ -40,12 +40,12 @@ export function launchMembers(
     context.out.saveTask(task, 'machine');
   }
   const { info } = executor;
-  const needed = neededOf([...(info === undefined ? [] : [info]), ...tasks.map((task) => task.info)]);
+  const needed = requiredCheckpointedResources([...(info === undefined ? [] : [info]), ...tasks.map((task) => task.info)]);
   const isToWait = !needed.isEmpty && context.operations.isBusy;
   for (const { container } of tasks) container.waits = isToWait;
   if (!isToWait) startMembers(context, framework, executor, { tasks, needed });
   else
-    context.operations.afterwards(() => {
+    context.operations.runAfterPending(() => {
       // If one task was killed meanwhile, the whole group has terminated.
       if (tasks.some(({ container }) => !container.waits)) return;
       for (const { container } of tasks) container.waits = false;
@@ -67,12 +67,12 @@ function startMembers(
   const outerSize = sizeOf(context, executor);
   for (const task of tasks) {
     armCompletion(context, task);
-    const launch = { ...placeOf(context, framework, task), outerSize };
+    const launch = { ...taskLocationOf(context, framework, task), outerSize };
     context.out.emit({ type: 'now', kind: 'launch', launch });
   }
 }
 
-/** Relaunches group tasks that provably never started. See `launchAgain`. */
+/** Relaunches group tasks that provably never started. See `relaunchContainer`. */
 export function launchMembersAgain(context: TaskContext, executor: ExecutorRun, tasks: readonly TaskRun[]): void {
   const framework = present(context.state.frameworks.get(executor.frameworkId), 'an executor has a framework');
   const wanted = tasks.filter(({ container }) => container.kill === undefined);
@@ -86,17 +86,17 @@ export function launchMembersAgain(context: TaskContext, executor: ExecutorRun, 
 }
 
 /** Propagates task state changes to the rest of each group. Runs after every event. */
-export function settleGroups(context: TaskContext): void {
+export function reconcileTaskGroups(context: TaskContext): void {
   const { changedMembers } = context.state;
   for (let task = changedMembers.shift(); task !== undefined; task = changedMembers.shift()) {
     const executor = findExecutor(context.state, task);
     if (executor === undefined) continue;
     if (isTerminal(task.state)) {
       executor.isSizeStale = true;
-      if (BREAKING.has(task.state)) endOthers(context, executor, task);
+      if (GROUP_FAILURE_STATES.has(task.state)) killRestOfGroup(context, executor, task);
     }
     beginTogether(context, executor, task.group);
-    settleExecutor(context, executor);
+    reconcileExecutor(context, executor);
   }
 }
 
@@ -107,7 +107,7 @@ function findExecutor({ frameworks }: AgentState, { container, executorId, frame
 }
 
 /** Kills the rest of the group with the default grace period, ignoring their kill policies. */
-function endOthers(context: TaskContext, executor: ExecutorRun, { group, state, taskId }: TaskRun): void {
+function killRestOfGroup(context: TaskContext, executor: ExecutorRun, { group, state, taskId }: TaskRun): void {
   const message = `task '${taskId}' of its group ${state === 'TASK_FAILED' ? 'has failed' : 'was killed'}`;
   for (const other of liveTasksOf(executor))
     if (other.group === group && other.container.kill === undefined)
@@ -119,7 +119,7 @@ function beginTogether(context: TaskContext, executor: ExecutorRun, group: strin
   if (members.some(({ container }) => container.phase !== 'running')) return;
   for (const task of members) {
     if (task.state !== 'TASK_STARTING' || task.container.kill !== undefined) continue;
-    report(context, task, { state: 'TASK_RUNNING', source: 'SOURCE_EXECUTOR' });
+    reportTaskStatus(context, task, { state: 'TASK_RUNNING', source: 'SOURCE_EXECUTOR' });
     beginChecks(context, task);
   }
 }
@@ -128,9 +128,9 @@ function beginTogether(context: TaskContext, executor: ExecutorRun, group: strin
  * Terminates an idle executor or shrinks its container. Shrinking waits for launches in progress, which use the old
  * size.
  */
-function settleExecutor(context: TaskContext, executor: ExecutorRun): void {
+function reconcileExecutor(context: TaskContext, executor: ExecutorRun): void {
   if (executor.container.phase === 'over') return;
   const live = liveTasksOf(executor);
-  if (live.length === 0) endIdle(context, executor);
+  if (live.length === 0) terminateIfIdle(context, executor);
   else if (executor.isSizeStale && live.every((task) => task.container.phase === 'running')) resize(context, executor);
 }

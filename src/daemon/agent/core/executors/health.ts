@@ -1,5 +1,5 @@
 /** Handles check results. A task with too many health check failures is killed as if by its scheduler. */
-import { takeFinding } from '../checks/run-checks.js';
+import { applyCheckResult } from '../checks/run-checks.js';
 import type { CheckEnded } from '../protocol.js';
 import { tasksIn } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
@@ -9,7 +9,7 @@ export function onCheckEnded(context: TaskContext, { containerId, taskId, check,
   const container = context.state.liveContainers.get(containerId);
   if (container === undefined) return;
   const task = tasksIn(context.state, container).find((one) => one.taskId === taskId);
-  if (task === undefined || !takeFinding(context, task, check, finding)) return;
+  if (task === undefined || !applyCheckResult(context, task, check, finding)) return;
   context.out.log('info', 'killing a task whose health check fails', { taskId, frameworkId: task.frameworkId });
   stopTask(context, task, { cause: 'SCHEDULER', graceMs: killGraceMs(context, task, undefined) });
 }

@@ -11,10 +11,10 @@ import type { ContainerRun, KillIntent } from '../model/container-run.js';
 import { hasCapability } from '../model/framework.js';
 import { executorOf, programIn, tasksIn } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
-import { type Outcome, outcomeOfFailedLaunch, outcomeOfVerdict } from '../tasks/ending.js';
-import { report } from '../tasks/report.js';
+import { type TaskOutcome, outcomeOfFailedLaunch, outcomeOfAgentKill } from '../tasks/ending.js';
+import { reportTaskStatus } from '../tasks/report.js';
 import { endContainer } from './end.js';
-import { tellProgram } from './tell.js';
+import { sendToExecutor } from './tell.js';
 
 export interface KillRequest {
   readonly cause: KillIntent['cause'];
@@ -26,7 +26,7 @@ export interface KillRequest {
 export function killContainer(context: TaskContext, container: ContainerRun, request: KillRequest): void {
   if (container.phase === 'over') return;
   if (container.kill !== undefined) {
-    hastenKill(context, container, request);
+    shortenGracePeriod(context, container, request);
     return;
   }
   const { now, out, state, timers } = context;
@@ -54,7 +54,7 @@ export function beginKill(context: TaskContext, container: ContainerRun): void {
   const waitMs = remainingMs(context, kill);
   if (program !== undefined) {
     container.kill = { ...kill, signalled: true };
-    if (waitMs > 0) tellProgram(context, program, { type: 'SHUTDOWN' });
+    if (waitMs > 0) sendToExecutor(context, program, { type: 'SHUTDOWN' });
     saveKill(context, container);
     armDeadline(context, container);
     return;
@@ -73,15 +73,15 @@ export function beginKill(context: TaskContext, container: ContainerRun): void {
 }
 
 /** Returns the outcome for the tasks of a container whose command never started. */
-export function failedLaunch(context: TaskContext, container: ContainerRun, message: string): Outcome {
-  return findVerdict(context, container) ?? outcomeOfFailedLaunch(message, container.kill);
+export function failedLaunch(context: TaskContext, container: ContainerRun, message: string): TaskOutcome {
+  return findAgentKillOutcome(context, container) ?? outcomeOfFailedLaunch(message, container.kill);
 }
 
 /** Returns the task outcome if the agent itself decided to destroy the executor, and otherwise undefined. */
-export function findVerdict({ state }: TaskContext, { frameworkId, kill }: ContainerRun): Outcome | undefined {
+export function findAgentKillOutcome({ state }: TaskContext, { frameworkId, kill }: ContainerRun): TaskOutcome | undefined {
   const framework = state.frameworks.get(frameworkId);
   const isAware = framework !== undefined && hasCapability(framework.info, 'PARTITION_AWARE');
-  return outcomeOfVerdict(kill, isAware);
+  return outcomeOfAgentKill(kill, isAware);
 }
 
 /** Starts the grace period once SIGTERM has been sent, which happens after the kill intent is checkpointed. */
@@ -126,10 +126,10 @@ function announceKill(context: TaskContext, container: ContainerRun): void {
   const framework = context.state.frameworks.get(container.frameworkId);
   if (framework === undefined || !hasCapability(framework.info, 'TASK_KILLING_STATE')) return;
   for (const task of tasksIn(context.state, container))
-    if (task.state !== 'TASK_KILLING') report(context, task, { state: 'TASK_KILLING', source: 'SOURCE_EXECUTOR' });
+    if (task.state !== 'TASK_KILLING') reportTaskStatus(context, task, { state: 'TASK_KILLING', source: 'SOURCE_EXECUTOR' });
 }
 
-function hastenKill(context: TaskContext, container: ContainerRun, request: KillRequest): void {
+function shortenGracePeriod(context: TaskContext, container: ContainerRun, request: KillRequest): void {
   const { kill } = container;
   if (kill === undefined) return;
   const deadlineAtMs = Math.min(kill.deadlineAtMs, kill.startedAtMs + request.graceMs);

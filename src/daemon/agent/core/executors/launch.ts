@@ -14,11 +14,11 @@ import { type FrameworkRecord, hasCapability } from '../model/framework.js';
 import type { TaskRun } from '../model/task-run.js';
 import { freshContainerId } from '../step/context.js';
 import { executorOf, liveTasksOf, programIn, tasksIn } from '../step/live.js';
-import { effectiveOf, placeOf } from '../step/place.js';
+import { effectiveOf, taskLocationOf } from '../step/place.js';
 import type { TaskContext } from '../tasks/context.js';
 import { durationMs } from '../tasks/durations.js';
-import { droppedState, type Outcome } from '../tasks/ending.js';
-import { report } from '../tasks/report.js';
+import { droppedState, type TaskOutcome } from '../tasks/ending.js';
+import { reportTaskStatus } from '../tasks/report.js';
 import { endContainer } from './end.js';
 import { failedLaunch } from './kill.js';
 
@@ -29,13 +29,13 @@ export function launchExecutor(context: TaskContext, framework: FrameworkRecord,
   context.out.saveExecutor(executor, 'machine');
   for (const task of tasksIn(context.state, container)) context.out.saveTask(task, 'machine');
   const task = present(liveTasksOf(executor)[0], 'an executor is launched for a task');
-  const needed = neededOf([...(info === undefined ? [] : [info]), task.info]);
+  const needed = requiredCheckpointedResources([...(info === undefined ? [] : [info]), task.info]);
   if (needed.isEmpty || !context.operations.isBusy) {
     startLaunch(context, framework, executor, { task, needed });
     return;
   }
   container.waits = true;
-  context.operations.afterwards(() => {
+  context.operations.runAfterPending(() => {
     if (!container.waits) return;
     container.waits = false;
     startLaunch(context, framework, executor, { task, needed });
@@ -43,7 +43,7 @@ export function launchExecutor(context: TaskContext, framework: FrameworkRecord,
 }
 
 /** Returns the dynamic reservations and persistent volumes that the tasks or executors need. */
-export function neededOf(infos: readonly { readonly resources?: mesos.Resource[] | undefined }[]): Resources {
+export function requiredCheckpointedResources(infos: readonly { readonly resources?: mesos.Resource[] | undefined }[]): Resources {
   return checkpointedOf(Resources.of(infos.flatMap(({ resources }) => resources ?? [])).unallocated());
 }
 
@@ -58,14 +58,14 @@ function startLaunch(
     endContainer(context, executor.container, missing);
     return;
   }
-  if (executor.program !== undefined) awaitProgram(context, executor, executor.program);
+  if (executor.program !== undefined) armRegistrationTimeout(context, executor, executor.program);
   else armCompletion(context, task);
   task.delivery = 'fits';
   context.out.emit({
     type: 'now',
     kind: 'launch',
     launch: {
-      ...placeOf(context, framework, task),
+      ...taskLocationOf(context, framework, task),
       ...(executor.info === undefined ? {} : { executor: effectiveOf(context, task).executor }),
     },
   });
@@ -76,7 +76,7 @@ export function missingResources(
   { state: { total } }: TaskContext,
   framework: FrameworkRecord,
   needed: Resources,
-): Outcome | undefined {
+): TaskOutcome | undefined {
   if (total.contains(needed)) return undefined;
   return {
     state: droppedState(hasCapability(framework.info, 'PARTITION_AWARE')),
@@ -96,7 +96,7 @@ export function onDownloadProgress(context: TaskContext, containerId: string, me
   if (container?.phase !== 'launching' || container.kill !== undefined) return;
   const program = programIn(state, container);
   if (program !== undefined) {
-    awaitProgram(context, executorOf(state, container), program);
+    armRegistrationTimeout(context, executorOf(state, container), program);
     return;
   }
   for (const task of tasksIn(state, container)) {
@@ -105,12 +105,12 @@ export function onDownloadProgress(context: TaskContext, containerId: string, me
     const ageMs = Math.abs(now.unixMs - (last === undefined ? task.launchedAtMs : last * 1000));
     const isWaiting = task.state === 'TASK_STAGING' || task.state === 'TASK_STARTING';
     if (isWaiting && ageMs >= DOWNLOAD_UPDATE_INTERVAL_MS && streams.countOf(task.frameworkId, task.taskId) === 0)
-      report(context, task, { state: 'TASK_STARTING', source: 'SOURCE_EXECUTOR', message });
+      reportTaskStatus(context, task, { state: 'TASK_STARTING', source: 'SOURCE_EXECUTOR', message });
   }
 }
 
 /** Starts or restarts the registration timeout. As in Mesos, it includes the time to create the container. */
-function awaitProgram({ now, options, timers }: TaskContext, executor: ExecutorRun, program: ExecutorProgram): void {
+function armRegistrationTimeout({ now, options, timers }: TaskContext, executor: ExecutorRun, program: ExecutorProgram): void {
   const waitMs = options.config.executorRegistrationTimeoutMs ?? EXECUTOR_REGISTRATION_TIMEOUT_MS;
   timers.cancel(program.timer);
   program.timer = timers.arm(now.monotonicMs + waitMs, { kind: 'executor-silent', executor });
@@ -120,7 +120,7 @@ function awaitProgram({ now, options, timers }: TaskContext, executor: ExecutorR
  * Relaunches, under a new id, a container whose command provably never started. A container with a pending kill is
  * terminated instead.
  */
-export function launchAgain(context: TaskContext, container: ContainerRun): void {
+export function relaunchContainer(context: TaskContext, container: ContainerRun): void {
   const { out, state } = context;
   const framework = state.frameworks.get(container.frameworkId);
   const executor = executorOf(state, container);

@@ -22,16 +22,16 @@ export interface RepeatedUpdates {
 /** The non-terminal states, in lifecycle order. */
 const STATES: readonly mesos.TaskState[] = ['TASK_STARTING', 'TASK_RUNNING', 'TASK_KILLING'];
 
-export function sortRepeated(executor: ExecutorRun, updates: readonly executor.Call_Update[]): RepeatedUpdates {
+export function classifyResentUpdates(executor: ExecutorRun, updates: readonly executor.Call_Update[]): RepeatedUpdates {
   const sorted: RepeatedUpdates = { old: [], fresh: [] };
-  for (const update of updates) sorted[isNews(executor, update.status) ? 'fresh' : 'old'].push(update);
+  for (const update of updates) sorted[isNewUpdate(executor, update.status) ? 'fresh' : 'old'].push(update);
   sorted.fresh.sort(({ status: a }, { status: b }) => rankOf(a) - rankOf(b) || timeOf(a) - timeOf(b));
   return sorted;
 }
 
-function isNews({ tasks }: ExecutorRun, status: mesos.TaskStatus): boolean {
+function isNewUpdate({ tasks }: ExecutorRun, status: mesos.TaskStatus): boolean {
   const task = tasks.get(status.task_id.value);
-  if (task?.delivery !== 'sent' || hasReceived(task, status.uuid) || isOfNamesake(task, status)) return false;
+  if (task?.delivery !== 'sent' || hasReceived(task, status.uuid) || isFromEarlierTask(task, status)) return false;
   const last = task.statuses.at(-1);
   if (last === undefined || rankOf(status) > rankOf(last)) return true;
   return rankOf(status) === rankOf(last) ? timeOf(status) >= timeOf(last) : timeOf(status) > timeOf(last);
@@ -41,7 +41,7 @@ function isNews({ tasks }: ExecutorRun, status: mesos.TaskStatus): boolean {
  * Whether the update belongs to an earlier task with the same id. Updates exactly at the cutoff are identified by uuid
  * until uuids are evicted.
  */
-function isOfNamesake({ namesakesUntil, receivedUuids }: TaskRun, status: mesos.TaskStatus): boolean {
+function isFromEarlierTask({ namesakesUntil, receivedUuids }: TaskRun, status: mesos.TaskStatus): boolean {
   if (namesakesUntil === undefined) return false;
   return receivedUuids.length < MAX_RECEIVED_UUIDS ? timeOf(status) < namesakesUntil : timeOf(status) <= namesakesUntil;
 }

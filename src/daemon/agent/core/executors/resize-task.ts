@@ -17,7 +17,7 @@ import { sendWhenDurable } from '../step/context.js';
 import { executorOf, liveTasks } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
 import { reportAgain } from '../tasks/report.js';
-import { settleTasks } from './deliver.js';
+import { advanceTaskDelivery } from './deliver.js';
 import { resize, sizeOf } from './size.js';
 
 const ENDED = 'the task has ended';
@@ -25,24 +25,24 @@ const ENDED = 'the task has ended';
 export function resizeTask(context: TaskContext, order: link.ResizeTask): void {
   const { framework_id, resources: after = [], task_id, uuid } = order;
   const task = context.state.frameworks.get(framework_id.value)?.tasks.get(task_id.value);
-  const refusal = task === undefined ? ENDED : refusalOf(task);
+  const refusal = task === undefined ? ENDED : validateResize(task);
   if (task === undefined || refusal !== undefined) {
-    const told = task === undefined ? { framework_id, task_id, uuid } : toldOf(task, uuid);
-    tellResized(context, { ...told, failure: refusal });
+    const result = task === undefined ? { framework_id, task_id, uuid } : resizeResultOf(task, uuid);
+    sendResizeResult(context, { ...result, failure: refusal });
     return;
   }
   if (order.dry_run === true) {
-    askContainer(context, task, { uuid, after, isTrial: true });
+    requestContainerResize(context, task, { uuid, after, isTrial: true });
     return;
   }
   const before = task.info.resources ?? [];
   task.resize = { uuid, before, after };
   setResources(task, Resources.of(before).union(Resources.of(after)).toWire());
   context.out.saveTask(task, 'process');
-  askContainer(context, task, { uuid, after, isTrial: false });
+  requestContainerResize(context, task, { uuid, after, isTrial: false });
 }
 
-function refusalOf({
+function validateResize({
   container,
   delivery,
   isCommand,
@@ -62,17 +62,17 @@ export function resumeResizes(context: TaskContext): void {
   for (const task of liveTasks(context.state)) {
     const { container, resize: left } = task;
     if (left === undefined || container.phase !== 'running') continue;
-    askContainer(context, task, { uuid: left.uuid, after: left.after ?? [], isTrial: false });
+    requestContainerResize(context, task, { uuid: left.uuid, after: left.after ?? [], isTrial: false });
   }
 }
 
-interface Asked {
+interface ResizeRequest {
   readonly uuid: Uint8Array;
   readonly after: readonly mesos.Resource[];
   readonly isTrial: boolean;
 }
 
-function askContainer(context: TaskContext, task: TaskRun, { after, isTrial, uuid }: Asked): void {
+function requestContainerResize(context: TaskContext, task: TaskRun, { after, isTrial, uuid }: ResizeRequest): void {
   context.state.resizes.set(formatUuid(uuid), { task, isTrial });
   const containerId = task.container.id;
   const sizes = sizesWith(context, task, after);
@@ -94,14 +94,14 @@ function sizesWith(
 /** Handles a resize result. If `failure` is set, the container is unchanged. */
 export function onTaskResized(context: TaskContext, uuid: Uint8Array, failure: string | undefined): void {
   const key = formatUuid(uuid);
-  const asked = context.state.resizes.get(key);
+  const request = context.state.resizes.get(key);
   context.state.resizes.delete(key);
-  if (asked?.isTrial === true) tellResized(context, { ...toldOf(asked.task, uuid), failure });
-  else if (asked?.task.resize !== undefined) endResize(context, asked.task, asked.task.resize, failure);
+  if (request?.isTrial === true) sendResizeResult(context, { ...resizeResultOf(request.task, uuid), failure });
+  else if (request?.task.resize !== undefined) endResize(context, request.task, request.task.resize, failure);
 }
 
 /** Builds the resize result. It omits a terminated task's resources, because its id may have been reused. */
-function toldOf({ frameworkId, info, state }: TaskRun, uuid: Uint8Array): link.TaskResized {
+function resizeResultOf({ frameworkId, info, state }: TaskRun, uuid: Uint8Array): link.TaskResized {
   const resources = isTerminal(state) ? undefined : info.resources;
   return { framework_id: { value: frameworkId }, task_id: info.task_id, uuid, resources };
 }
@@ -116,20 +116,20 @@ function endResize(
   setResources(task, failure === undefined ? after : before);
   const isOver = isTerminal(task.state);
   // The master must learn the new size before the framework does.
-  tellResized(context, { ...toldOf(task, uuid), failure: isOver ? ENDED : failure });
+  sendResizeResult(context, { ...resizeResultOf(task, uuid), failure: isOver ? ENDED : failure });
   if (isOver) return;
   context.out.saveTask(task, 'machine');
-  if (failure === undefined) reportAgain(context, task, { ...NEWS, message: describeChange(before, after) });
+  if (failure === undefined) reportAgain(context, task, { ...RESIZE_STATUS, message: describeChange(before, after) });
   else
     context.out.log('info', 'a task is not resized', {
       taskId: task.taskId,
       frameworkId: task.frameworkId,
       reason: failure,
     });
-  fitOthers(context, task);
+  refitExecutor(context, task);
 }
 
-const NEWS = { source: 'SOURCE_AGENT', reason: undefined, data: undefined } as const;
+const RESIZE_STATUS = { source: 'SOURCE_AGENT', reason: undefined, data: undefined } as const;
 
 function setResources(task: TaskRun, resources: readonly mesos.Resource[]): void {
   task.info = { ...task.info, resources: [...resources] };
@@ -146,11 +146,11 @@ function describeChange(before: readonly mesos.Resource[], after: readonly mesos
 }
 
 /** Recomputes the executor's size, because tasks launched during the resize assumed the union of both sizes. */
-function fitOthers(context: TaskContext, task: TaskRun): void {
+function refitExecutor(context: TaskContext, task: TaskRun): void {
   const executor = executorOf(context.state, task.container);
   executor.isSizeStale = true;
   if (task.container.parentId !== undefined) context.state.changedMembers.push(task);
-  else if (executor.program !== undefined) settleTasks(context, executor);
+  else if (executor.program !== undefined) advanceTaskDelivery(context, executor);
   else resize(context, executor);
 }
 
@@ -158,11 +158,11 @@ function fitOthers(context: TaskContext, task: TaskRun): void {
  * Sends the result to the master, or queues it until registration completes, because the registration may have reported
  * the union of both sizes.
  */
-function tellResized(context: TaskContext, resized: link.TaskResized): void {
+function sendResizeResult(context: TaskContext, resized: link.TaskResized): void {
   if (context.state.registered) sendWhenDurable(context, { task_resized: resized });
   else context.state.untoldResizes.push(resized);
 }
 
-export function tellUntoldResizes(context: TaskContext): void {
-  for (const resized of context.state.untoldResizes.splice(0)) tellResized(context, resized);
+export function flushResizeResults(context: TaskContext): void {
+  for (const resized of context.state.untoldResizes.splice(0)) sendResizeResult(context, resized);
 }

@@ -14,11 +14,11 @@ import { executorOf, liveTasksOf, programIn, undeliveredWith } from '../step/liv
 import type { TaskContext } from '../tasks/context.js';
 import { durationMs } from '../tasks/durations.js';
 import { outcomeOfFailedLaunch } from '../tasks/ending.js';
-import { report } from '../tasks/report.js';
-import { settleTasks } from './deliver.js';
-import { endIdle } from './end.js';
+import { reportTaskStatus } from '../tasks/report.js';
+import { advanceTaskDelivery } from './deliver.js';
+import { terminateIfIdle } from './end.js';
 import { type KillRequest, killContainer } from './kill.js';
-import { tellProgram } from './tell.js';
+import { sendToExecutor } from './tell.js';
 
 export interface StopRequest extends KillRequest {
   /** The kill policy sent to a custom executor. If undefined, the executor chooses the grace period. */
@@ -38,7 +38,7 @@ function stopTaskOf(context: TaskContext, program: ExecutorProgram, task: TaskRu
   if (task.delivery === 'sent') {
     task.killCall = { policy: request.policy };
     context.out.saveTask(task, 'process');
-    tellKill(context, program, task);
+    sendKillEvent(context, program, task);
     return;
   }
   const { cause } = request;
@@ -46,16 +46,16 @@ function stopTaskOf(context: TaskContext, program: ExecutorProgram, task: TaskRu
   const executor = executorOf(context.state, task.container);
   const outcome = outcomeOfFailedLaunch('', { cause, startedAtMs: nowMs, deadlineAtMs: nowMs });
   const ofGroup = { ...outcome, message: 'A task within the task group was killed before delivery to the executor' };
-  for (const one of undeliveredWith(executor, task)) report(context, one, one === task ? outcome : ofGroup);
+  for (const one of undeliveredWith(executor, task)) reportTaskStatus(context, one, one === task ? outcome : ofGroup);
   executor.isSizeStale = true;
   if (isUnused(executor, program)) stopExecutor(context, executor, cause);
-  else settleTasks(context, executor);
+  else advanceTaskDelivery(context, executor);
 }
 
-export function tellKill(context: TaskContext, program: ExecutorProgram, { info, killCall }: TaskRun): void {
+export function sendKillEvent(context: TaskContext, program: ExecutorProgram, { info, killCall }: TaskRun): void {
   if (killCall === undefined) return;
   const kill = { task_id: info.task_id, ...(killCall.policy === undefined ? {} : { kill_policy: killCall.policy }) };
-  tellProgram(context, program, { type: 'KILL', kill });
+  sendToExecutor(context, program, { type: 'KILL', kill });
 }
 
 /**
@@ -106,10 +106,10 @@ function stopMembers(context: TaskContext, executor: ExecutorRun, { cause, grace
   context.out.saveExecutor(executor, 'process');
   for (const { container: own } of liveTasksOf(executor)) {
     const sinceMs = own.kill === undefined ? 0 : nowMs - own.kill.startedAtMs;
-    const mostMs = own.kill === undefined ? Math.min(graceMs, DEFAULT_KILL_GRACE_MS) : graceMs;
-    killContainer(context, own, { cause, message, graceMs: sinceMs + mostMs });
+    const maxMs = own.kill === undefined ? Math.min(graceMs, DEFAULT_KILL_GRACE_MS) : graceMs;
+    killContainer(context, own, { cause, message, graceMs: sinceMs + maxMs });
   }
-  endIdle(context, executor);
+  terminateIfIdle(context, executor);
 }
 
 /**

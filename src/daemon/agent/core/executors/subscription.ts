@@ -16,13 +16,13 @@ import { type FrameworkRecord, hasCapability } from '../model/framework.js';
 import { liveExecutors, liveTasksOf } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
 import { droppedState } from '../tasks/ending.js';
-import { report } from '../tasks/report.js';
-import type { Speaker } from './calls.js';
-import { settleTasks } from './deliver.js';
+import { reportTaskStatus } from '../tasks/report.js';
+import type { CallingExecutor } from './calls.js';
+import { advanceTaskDelivery } from './deliver.js';
 import { killContainer } from './kill.js';
-import { isUnused, stopExecutor, tellKill } from './stop.js';
-import { endStream, tellProgram } from './tell.js';
-import { takeUpdate } from './updates.js';
+import { isUnused, stopExecutor, sendKillEvent } from './stop.js';
+import { endStream, sendToExecutor } from './tell.js';
+import { handleExecutorUpdate } from './updates.js';
 
 /**
  * An executor whose process is still running has this many re-registration timeouts to return, where Mesos gives it one. Libraries such as PyMesos
@@ -31,54 +31,54 @@ import { takeUpdate } from './updates.js';
 const REREGISTRATION_TIMEOUT_FACTOR = 15;
 
 /** Handles SUBSCRIBE. `stream` is the call's id, which also identifies its response stream. */
-export function subscribe(context: TaskContext, speaker: Speaker, stream: number, call: executor.Call_Subscribe): void {
-  const { executor, program } = speaker;
+export function subscribe(context: TaskContext, caller: CallingExecutor, stream: number, call: executor.Call_Subscribe): void {
+  const { executor, program } = caller;
   const framework = context.state.frameworks.get(executor.frameworkId);
   if (framework === undefined) return;
   program.hasSubscribed = true;
-  if (isToEnd(context, framework, executor)) {
+  if (mustShutDown(context, framework, executor)) {
     const last = { ...program, stream };
-    tellProgram(context, last, { type: 'SHUTDOWN' });
+    sendToExecutor(context, last, { type: 'SHUTDOWN' });
     endStream(context, last);
-    for (const { status } of call.unacknowledged_updates ?? []) takeUpdate(context, speaker, status);
+    for (const { status } of call.unacknowledged_updates ?? []) handleExecutorUpdate(context, caller, status);
     return;
   }
   endStream(context, program);
   program.stream = stream;
-  greet(context, framework, executor, program);
+  sendSubscribed(context, framework, executor, program);
   awaitHeartbeat(context, executor, program);
-  catchUp(context, framework, speaker, call);
+  catchUp(context, framework, caller, call);
 }
 
 /** Exchanges missed updates, kills and tasks with an executor that has just subscribed. */
 export function catchUp(
   context: TaskContext,
   framework: FrameworkRecord,
-  speaker: Speaker,
+  caller: CallingExecutor,
   { unacknowledged_tasks = [], unacknowledged_updates = [] }: executor.Call_Subscribe,
 ): void {
-  const { executor, program } = speaker;
+  const { executor, program } = caller;
   const has = new Set(unacknowledged_tasks.map(({ task_id }) => task_id.value));
   // A terminal update below can trigger delivery of other tasks, which must not be treated as lost.
   for (const { delivery, taskId } of liveTasksOf(executor)) if (delivery !== 'sent') has.add(taskId);
-  for (const { status } of unacknowledged_updates) takeUpdate(context, speaker, status);
-  dropUnheard(context, framework, speaker, has);
-  for (const task of liveTasksOf(executor)) tellKill(context, program, task);
+  for (const { status } of unacknowledged_updates) handleExecutorUpdate(context, caller, status);
+  dropUndeliveredTasks(context, framework, caller, has);
+  for (const task of liveTasksOf(executor)) sendKillEvent(context, program, task);
   if (isUnused(executor, program)) stopExecutor(context, executor, 'SCHEDULER');
-  else settleTasks(context, executor);
+  else advanceTaskDelivery(context, executor);
 }
 
-export function isToEnd({ state }: TaskContext, { terminating }: FrameworkRecord, { container }: ExecutorRun): boolean {
+export function mustShutDown({ state }: TaskContext, { terminating }: FrameworkRecord, { container }: ExecutorRun): boolean {
   return terminating || state.ending !== undefined || container.phase === 'over' || container.kill !== undefined;
 }
 
-export function greet(
+export function sendSubscribed(
   context: TaskContext,
   framework: FrameworkRecord,
   { container, info }: ExecutorRun,
   program: ExecutorProgram,
 ): void {
-  tellProgram(context, program, {
+  sendToExecutor(context, program, {
     type: 'SUBSCRIBED',
     subscribed: {
       executor_info: present(info, 'a program is that of an executor of a framework'),
@@ -93,16 +93,16 @@ export function greet(
  * Drops tasks that were sent but did not arrive. Resending could start them twice in an executor that does not track
  * its tasks.
  */
-function dropUnheard(
+function dropUndeliveredTasks(
   context: TaskContext,
   framework: FrameworkRecord,
-  { executor }: Speaker,
+  { executor }: CallingExecutor,
   has: ReadonlySet<string>,
 ): void {
   for (const task of liveTasksOf(executor)) {
     if (task.state !== 'TASK_STAGING' || task.delivery !== 'sent' || has.has(task.taskId)) continue;
     executor.isSizeStale = true;
-    report(context, task, {
+    reportTaskStatus(context, task, {
       state: droppedState(hasCapability(framework.info, 'PARTITION_AWARE')),
       source: 'SOURCE_AGENT',
       reason: 'REASON_AGENT_RESTARTED',
@@ -123,33 +123,33 @@ export function onStreamClosed(context: TaskContext, stream: number): void {
  * Arms the reregistration timeout after an agent restart. An executor that never had a task may still be starting and
  * gets the registration timeout.
  */
-export function awaitReturn(context: TaskContext, executor: ExecutorRun): void {
+export function armReregistrationTimeout(context: TaskContext, executor: ExecutorRun): void {
   const { program } = executor;
   if (program === undefined || executor.container.kill !== undefined) return;
-  const waitMs = patienceMs(context, program);
+  const waitMs = subscribeTimeoutMs(context, program);
   program.timer = context.timers.arm(context.now.monotonicMs + waitMs, { kind: 'executor-silent', executor });
 }
 
-function patienceMs({ options: { config } }: TaskContext, { gotTask }: ExecutorProgram): number {
+function subscribeTimeoutMs({ options: { config } }: TaskContext, { gotTask }: ExecutorProgram): number {
   return gotTask
     ? REREGISTRATION_TIMEOUT_FACTOR * (config.executorReregistrationTimeoutMs ?? EXECUTOR_REREGISTRATION_TIMEOUT_MS)
     : (config.executorRegistrationTimeoutMs ?? EXECUTOR_REGISTRATION_TIMEOUT_MS);
 }
 
-export function onSilence(context: TaskContext, { container, program }: ExecutorRun): void {
+export function onSubscribeTimeout(context: TaskContext, { container, program }: ExecutorRun): void {
   if (program === undefined || program.hasSubscribed) return;
   const did = program.gotTask ? 'reregister' : 'register';
   killContainer(context, container, {
     cause: program.gotTask ? 'EXECUTOR_AWAY' : 'EXECUTOR_SILENT',
     graceMs: 0,
-    message: `Executor did not ${did} within ${formatDuration(patienceMs(context, program))}`,
+    message: `Executor did not ${did} within ${formatDuration(subscribeTimeoutMs(context, program))}`,
   });
 }
 
 export function onHeartbeat(context: TaskContext, executor: ExecutorRun): void {
   const { program } = executor;
   if (program?.stream === undefined) return;
-  tellProgram(context, program, { type: 'HEARTBEAT' });
+  sendToExecutor(context, program, { type: 'HEARTBEAT' });
   awaitHeartbeat(context, executor, program);
 }
 

@@ -4,20 +4,20 @@ import type * as executor from '../../../../wire/gen/executor.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { ExecutorProgram, ProgramDriver } from '../model/executor-program.js';
-import type { DriverLetter } from '../protocol.js';
+import type { OutgoingDriverEvent } from '../protocol.js';
 import { type Context, sendWhenDurable } from '../step/context.js';
 
 /** Sends an event once this step's changes are durable. It is dropped if the executor is not connected. */
-export function tellProgram(context: Context, program: ExecutorProgram, event: executor.Event): void {
+export function sendToExecutor(context: Context, program: ExecutorProgram, event: executor.Event): void {
   const { driver, hasSubscribed, stream } = program;
   if (stream !== undefined) context.out.emit({ type: 'afterPersist', kind: 'tell-executor', stream, event });
-  else if (driver !== undefined && hasSubscribed) tellDriver(context, driver, event);
+  else if (driver !== undefined && hasSubscribed) sendToDriver(context, driver, event);
 }
 
-export function tellDriver(
+export function sendToDriver(
   { out, state }: Context,
   { address: to }: ProgramDriver,
-  event: DriverLetter['event'],
+  event: OutgoingDriverEvent['event'],
 ): void {
   const framework = present(state.frameworks.get(to.frameworkId), 'a framework stays as long as its executors').info;
   // The first Reconnect depends on no write, and its timeout is already running, so it must not wait for a slow disk.
@@ -42,7 +42,7 @@ export function endStream({ out }: Context, program: ExecutorProgram): void {
 export const UNKNOWN_STATUS = -1;
 
 /** Reports an executor exit, so that the master releases its resources. */
-export function tellExit(context: Context, exited: link.ExecutorExited): void {
+export function sendExecutorExited(context: Context, exited: link.ExecutorExited): void {
   sendWhenDurable(context, { executor_exited: exited });
 }
 
@@ -50,13 +50,13 @@ export function tellExit(context: Context, exited: link.ExecutorExited): void {
  * Reports an executor exit, or queues it until registration completes. Until then every registration attempt still
  * lists the executor, because the master may act on any of them.
  */
-export function tellEnd(context: Context, info: mesos.ExecutorInfo, exited: link.ExecutorExited): void {
-  if (context.state.registered) tellExit(context, exited);
+export function reportExecutorExit(context: Context, info: mesos.ExecutorInfo, exited: link.ExecutorExited): void {
+  if (context.state.registered) sendExecutorExited(context, exited);
   else context.state.untoldExits.push({ info, exited });
 }
 
-export function tellUntoldExits(context: Context): void {
-  const untold = context.state.untoldExits;
+export function flushExecutorExits(context: Context): void {
+  const pending = context.state.untoldExits;
   context.state.untoldExits = [];
-  for (const { exited } of untold) tellExit(context, exited);
+  for (const { exited } of pending) sendExecutorExited(context, exited);
 }

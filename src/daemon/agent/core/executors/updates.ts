@@ -10,24 +10,24 @@ import type { ExecutorProgram } from '../model/executor-program.js';
 import { findCompleted } from '../model/framework.js';
 import type { TaskRun } from '../model/task-run.js';
 import type { TaskContext } from '../tasks/context.js';
-import { relay, relayUnknown } from '../tasks/report.js';
-import type { Speaker } from './calls.js';
-import { settleTasks } from './deliver.js';
-import { tellProgram } from './tell.js';
+import { relayExecutorStatus, relayUnknown } from '../tasks/report.js';
+import type { CallingExecutor } from './calls.js';
+import { advanceTaskDelivery } from './deliver.js';
+import { sendToExecutor } from './tell.js';
 
 /** Records, forwards and acknowledges an update. `status` must have a uuid. */
-export function takeUpdate(context: TaskContext, { executor, program }: Speaker, status: mesos.TaskStatus): void {
+export function handleExecutorUpdate(context: TaskContext, { executor, program }: CallingExecutor, status: mesos.TaskStatus): void {
   const { task_id, uuid = new Uint8Array() } = status;
   const task = executor.tasks.get(task_id.value);
   // An update for an undelivered task refers to an earlier task with that id.
-  if (task === undefined || task.delivery !== 'sent') takeUnknown(context, { executor, program }, status);
+  if (task === undefined || task.delivery !== 'sent') handleUnknownTaskUpdate(context, { executor, program }, status);
   // A terminal state is final even before it is acknowledged.
   else if (!isTerminal(task.state) && !hasReceived(task, uuid)) {
     task.receivedUuids = [...task.receivedUuids, uuid].slice(-MAX_RECEIVED_UUIDS);
-    relay(context, task, status);
+    relayExecutorStatus(context, task, status);
     if (isTerminal(task.state)) {
       executor.isSizeStale = true;
-      settleTasks(context, executor);
+      advanceTaskDelivery(context, executor);
     }
   }
   acknowledge(context, program, status);
@@ -35,11 +35,11 @@ export function takeUpdate(context: TaskContext, { executor, program }: Speaker,
 
 export function acknowledge(context: TaskContext, program: ExecutorProgram, status: mesos.TaskStatus): void {
   const { task_id, uuid = new Uint8Array() } = status;
-  tellProgram(context, program, { type: 'ACKNOWLEDGED', acknowledged: { task_id, uuid } });
+  sendToExecutor(context, program, { type: 'ACKNOWLEDGED', acknowledged: { task_id, uuid } });
 }
 
 /** Forwards an update for an unknown task, which the scheduler may still know, unless it is a known duplicate. */
-function takeUnknown(context: TaskContext, { executor }: Speaker, status: mesos.TaskStatus): void {
+function handleUnknownTaskUpdate(context: TaskContext, { executor }: CallingExecutor, status: mesos.TaskStatus): void {
   const framework = context.state.frameworks.get(executor.frameworkId);
   const taskId = status.task_id.value;
   if (framework === undefined || framework.terminating || framework.tasks.has(taskId)) return;

@@ -59,7 +59,7 @@ function drainRequest(context: TaskContext, task: TaskRun, config: mesos.DrainCo
 /** Returns the task's grace period, capped at the drain's maximum. */
 function drainGraceMs(context: TaskContext, task: TaskRun, config: mesos.DrainConfig): number {
   const ownMs = durationMs(task.info.kill_policy?.grace_period);
-  const mostMs = durationMs(config.max_grace_period);
-  if (mostMs === undefined) return killGraceMs(context, task, undefined);
-  return ownMs === undefined ? mostMs : Math.min(ownMs, mostMs);
+  const maxMs = durationMs(config.max_grace_period);
+  if (maxMs === undefined) return killGraceMs(context, task, undefined);
+  return ownMs === undefined ? maxMs : Math.min(ownMs, maxMs);
 }

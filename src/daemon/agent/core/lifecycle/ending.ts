@@ -6,21 +6,21 @@
  * unregisters before it kills anything, unless no master accepts it in time, and it never registers again after it has unregistered.
  */
 import { stopExecutor } from '../executors/stop.js';
-import { UNREGISTER_PATIENCE_MS } from '../limits.js';
+import { UNREGISTER_TIMEOUT_MS } from '../limits.js';
 import { sendWhenDurable } from '../step/context.js';
 import { liveExecutors, liveTasks } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
 
-export class Ending {
+export class AgentShutdown {
   readonly #context: TaskContext;
-  readonly #isAsking: () => boolean;
+  readonly #isRegistering: () => boolean;
   #isWaitingForMaster = false;
   #done = false;
 
-  /** `isAsking` returns whether a registration request is in flight. */
-  constructor(context: TaskContext, isAsking: () => boolean) {
+  /** `isRegistering` returns whether a registration request is in flight. */
+  constructor(context: TaskContext, isRegistering: () => boolean) {
     this.#context = context;
-    this.#isAsking = isAsking;
+    this.#isRegistering = isRegistering;
   }
 
   begin(why: 'unregister' | 'shutdown', message: string): void {
@@ -28,14 +28,14 @@ export class Ending {
     if (state.ending !== undefined) return;
     state.ending = { why, message };
     out.log('warn', 'ending, killing all tasks', { why, reason: message, tasks: liveTasks(state).length });
-    const isKnownToMaster = state.agentInfo.id !== undefined || this.#isAsking();
+    const isKnownToMaster = state.agentInfo.id !== undefined || this.#isRegistering();
     this.#isWaitingForMaster = why === 'unregister' && isKnownToMaster;
     if (!this.#isWaitingForMaster) this.#killAll();
     else if (state.registered) this.#unregister();
-    else timers.arm(now.monotonicMs + UNREGISTER_PATIENCE_MS, { kind: 'end-patience' });
+    else timers.arm(now.monotonicMs + UNREGISTER_TIMEOUT_MS, { kind: 'end-patience' });
   }
 
-  onPatienceOver(): void {
+  onUnregisterTimeout(): void {
     if (!this.#isWaitingForMaster) return;
     this.#context.out.log('warn', 'cannot unregister: no master is connected; it will mark this agent unreachable', {});
     this.#killAll();

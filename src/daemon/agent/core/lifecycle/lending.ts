@@ -8,18 +8,18 @@ import { destroyExecutor } from '../executors/stop.js';
 import type { AgentEvent } from '../protocol.js';
 import { type Context, sendWhenDurable } from '../step/context.js';
 import type { TaskContext } from '../tasks/context.js';
-import { describeRoom } from './room.js';
+import { buildUpdateAgent } from './room.js';
 
 /**
  * Sets the revocable total. If it is below current use, nothing more is offered until enough revocable tasks terminate.
  */
-export function settleLending(context: Context, resources: Resources): void {
+export function updateRevocableResources(context: Context, resources: Resources): void {
   const { out, state } = context;
   if (resources.equals(state.lent)) return;
   state.total = state.total.subtract(state.lent).add(resources);
   state.lent = resources;
   out.log('info', 'lends what its tasks do not use', { resources: resources.toString() });
-  if (state.registered) sendWhenDurable(context, { update_agent: describeRoom(context) });
+  if (state.registered) sendWhenDurable(context, { update_agent: buildUpdateAgent(context) });
 }
 
 export function preempt(context: TaskContext, order: Extract<AgentEvent, { readonly kind: 'preempt' }>): void {

@@ -10,32 +10,32 @@ import type * as checkpoint from '../../../../wire/gen/mesoctl-checkpoint.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { isTerminal } from '../../../../wire/task-state.js';
 import { becomeRunning, endLost, endTerminated } from '../executors/containers.js';
-import { awaitItsResources } from '../executors/deliver.js';
-import { recallDriver } from '../executors/drivers.js';
-import { completeExecutor, completeTask, endIdle } from '../executors/end.js';
+import { awaitTaskResources } from '../executors/deliver.js';
+import { requestDriverReconnect } from '../executors/drivers.js';
+import { completeExecutor, completeTask, terminateIfIdle } from '../executors/end.js';
 import { launchMembersAgain } from '../executors/groups.js';
-import { armCompletion, launchAgain } from '../executors/launch.js';
+import { armCompletion, relaunchContainer } from '../executors/launch.js';
 import { resumeResizes } from '../executors/resize-task.js';
-import { awaitReturn } from '../executors/subscription.js';
+import { armReregistrationTimeout } from '../executors/subscription.js';
 import { type ContainerRun, createContainerRun, createEndedContainer } from '../model/container-run.js';
 import { type ExecutorRun, fromCheckpointExecutor, isBuiltIn } from '../model/executor-run.js';
 import { addTask, createFramework, type FrameworkRecord } from '../model/framework.js';
 import { executorIdOf, fromCheckpointTask, type TaskRun } from '../model/task-run.js';
 import { endTasksOf } from '../orders/orders.js';
-import type { CheckpointState, ContainerFate } from '../protocol.js';
+import type { CheckpointState, RecoveredContainerState } from '../protocol.js';
 import { saveAgent } from '../step/context.js';
 import { liveTasksOf, tasksIn } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
-import { neverBegan } from '../tasks/ending.js';
+import { neverStarted } from '../tasks/ending.js';
 import { resumeDrain } from './drain.js';
 
 interface Recovery {
-  readonly fates: ReadonlyMap<string, ContainerFate>;
+  readonly fates: ReadonlyMap<string, RecoveredContainerState>;
   readonly checkpointed: ReadonlySet<string>;
   readonly rebooted: boolean;
 }
 
-export function recover(context: TaskContext, state: CheckpointState, fates: ReadonlyMap<string, ContainerFate>): void {
+export function recover(context: TaskContext, state: CheckpointState, fates: ReadonlyMap<string, RecoveredContainerState>): void {
   recoverAgent(context, state.agent);
   context.operations.recover(state);
   for (const { framework_info: info } of state.frameworks) {
@@ -168,7 +168,7 @@ function recoverUndelivered(context: TaskContext, executor: ExecutorRun): void {
   const framework = context.state.frameworks.get(executor.frameworkId);
   if (framework === undefined) return;
   for (const task of liveTasksOf(executor))
-    if (task.delivery !== 'sent') awaitItsResources(context, framework, executor, task);
+    if (task.delivery !== 'sent') awaitTaskResources(context, framework, executor, task);
 }
 
 /** Removes an exited executor without tasks. The master infers the exit from the next registration. */
@@ -181,11 +181,11 @@ function recoverLive(context: TaskContext, executor: ExecutorRun, recovery: Reco
   const { container, program } = executor;
   // The agent may have stopped between a task's exit and the resize of the container.
   if (program !== undefined) executor.isSizeStale = true;
-  if (!recoverContainer(context, container, recovery)) launchAgain(context, container);
+  if (!recoverContainer(context, container, recovery)) relaunchContainer(context, container);
   else if (container.phase !== 'running') return;
   else if (program !== undefined) {
-    awaitReturn(context, executor);
-    recallDriver(context, executor);
+    armReregistrationTimeout(context, executor);
+    requestDriverReconnect(context, executor);
   } else for (const task of tasksIn(context.state, container)) armCompletion(context, task);
 }
 
@@ -200,7 +200,7 @@ function recoverMembers(context: TaskContext, executor: ExecutorRun, recovery: R
     else if (container.phase === 'running') armCompletion(context, task);
   }
   for (const tasks of groups.values()) launchMembersAgain(context, executor, tasks);
-  endIdle(context, executor);
+  terminateIfIdle(context, executor);
 }
 
 /** Applies the container's recovered state. Returns false if its command never started. */
@@ -209,17 +209,17 @@ function recoverContainer(
   container: ContainerRun,
   { fates, checkpointed, rebooted }: Recovery,
 ): boolean {
-  const fate = fates.get(container.id);
-  if (fate?.state === 'running') {
-    becomeRunning(context, container, fate);
-  } else if (fate?.state === 'ended' && knows(fate.termination)) endTerminated(context, container, fate.termination);
-  else if (fate?.state === 'ended' && neverBegan(fate.termination)) return false;
+  const found = fates.get(container.id);
+  if (found?.state === 'running') {
+    becomeRunning(context, container, found);
+  } else if (found?.state === 'ended' && hasExitRecord(found.termination)) endTerminated(context, container, found.termination);
+  else if (found?.state === 'ended' && neverStarted(found.termination)) return false;
   else if (checkpointed.has(container.id) || rebooted) endLost(context, container, rebooted);
   else return false;
   return true;
 }
 
-function knows({ waitStatus, limitation }: Extract<ContainerFate, { state: 'ended' }>['termination']): boolean {
+function hasExitRecord({ waitStatus, limitation }: Extract<RecoveredContainerState, { state: 'ended' }>['termination']): boolean {
   return waitStatus !== undefined || limitation !== undefined;
 }
 

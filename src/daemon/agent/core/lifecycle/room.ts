@@ -6,7 +6,7 @@ import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type { AgentEvent } from '../protocol.js';
 import { type Context, sendWhenDurable } from '../step/context.js';
 
-export function settleRoom(context: Context, event: Extract<AgentEvent, { readonly kind: 'machine-full' }>): void {
+export function updateResourcePressure(context: Context, event: Extract<AgentEvent, { readonly kind: 'machine-full' }>): void {
   const { out, state } = context;
   const isRepeat = state.full === event.full;
   if (!isRepeat) setFull(context, event.full);
@@ -14,7 +14,7 @@ export function settleRoom(context: Context, event: Extract<AgentEvent, { readon
   if (isRepeat) retireEndedSandboxes(context);
   // Other messages wait for the blocked commit. This one also carries the total resources, which an operation may have changed without being durable.
   if (event.isCheckpointBlocked === true && state.registered && state.operations.size === 0)
-    out.emit({ type: 'now', kind: 'send', frame: { update_agent: describeRoom(context) } });
+    out.emit({ type: 'now', kind: 'send', frame: { update_agent: buildUpdateAgent(context) } });
 }
 
 /**
@@ -40,10 +40,10 @@ function setFull(context: Context, full: string | undefined): void {
   state.full = full;
   if (full === undefined) out.log('info', 'the machine has room again, taking tasks', {});
   else out.log('warn', 'the machine is full, taking no tasks until there is room', { reason: full });
-  if (state.registered) sendWhenDurable(context, { update_agent: describeRoom(context) });
+  if (state.registered) sendWhenDurable(context, { update_agent: buildUpdateAgent(context) });
 }
 
 /** Builds the UpdateAgent message with the total resources and any exhausted host resource. */
-export function describeRoom({ state }: Context): link.UpdateAgent {
+export function buildUpdateAgent({ state }: Context): link.UpdateAgent {
   return { total_resources: state.total.toWire(), ...(state.full === undefined ? {} : { full: state.full }) };
 }

@@ -6,25 +6,25 @@ import type * as mesos from '../../../../wire/gen/mesos.js';
 import { MAX_DRIVER_TASK_IDS, MAX_RECEIVED_UUIDS } from '../limits.js';
 
 /** The high-water mark of a set of updates. */
-interface Mark {
+interface HighWaterMark {
   /** The latest timestamp, in the driver's clock and unit. */
   readonly time: number;
   /** The uuids of all updates with that timestamp, whose resolution may be whole seconds. */
   readonly uuids: readonly Uint8Array[];
 }
 
-export interface DriverPast {
+export interface DriverUpdateHistory {
   /** Marks by task id, least recently updated first. */
-  readonly byTaskId: Map<string, Mark>;
+  readonly byTaskId: Map<string, HighWaterMark>;
   /** The combined mark of all evicted task ids. */
-  others: Mark | undefined;
+  others: HighWaterMark | undefined;
 }
 
-export function createPast(): DriverPast {
+export function createDriverUpdateHistory(): DriverUpdateHistory {
   return { byTaskId: new Map(), others: undefined };
 }
 
-export function noteUpdate(past: DriverPast, status: mesos.TaskStatus): void {
+export function recordDriverUpdate(past: DriverUpdateHistory, status: mesos.TaskStatus): void {
   const { byTaskId } = past;
   const taskId = status.task_id.value;
   // A copy: the uuid may be a view of a large message.
@@ -39,7 +39,7 @@ export function noteUpdate(past: DriverPast, status: mesos.TaskStatus): void {
 }
 
 /** Returns the mark for a task id, or undefined if the driver has sent no update for it. */
-export function findMark({ byTaskId, others }: DriverPast, taskId: string): Mark | undefined {
+export function findHighWaterMark({ byTaskId, others }: DriverUpdateHistory, taskId: string): HighWaterMark | undefined {
   return byTaskId.get(taskId) ?? others;
 }
 
@@ -47,7 +47,7 @@ export function timeOf({ timestamp = 0 }: mesos.TaskStatus): number {
   return Number.isNaN(timestamp) ? 0 : timestamp;
 }
 
-function newest(known: Mark | undefined, mark: Mark): Mark {
+function newest(known: HighWaterMark | undefined, mark: HighWaterMark): HighWaterMark {
   if (known === undefined || mark.time > known.time) return mark;
   if (mark.time < known.time) return known;
   return { time: known.time, uuids: [...known.uuids, ...mark.uuids].slice(-MAX_RECEIVED_UUIDS) };

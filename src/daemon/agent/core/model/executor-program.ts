@@ -1,12 +1,12 @@
 /** The connection and resize state of a custom executor's process. The logic is in executors/. */
 import type { TimerHandle } from '../../../../base/timers.js';
 import type { DriverAddress } from '../protocol.js';
-import { createPast, type DriverPast } from './driver-past.js';
+import { createDriverUpdateHistory, type DriverUpdateHistory } from './driver-past.js';
 import type { TaskRun } from './task-run.js';
 
 export interface ProgramDriver {
   readonly address: DriverAddress;
-  readonly past: DriverPast;
+  readonly past: DriverUpdateHistory;
   /** Timer for the next Reconnect message. */
   recallTimer: TimerHandle | undefined;
 }
@@ -38,9 +38,9 @@ export function createProgram(): ExecutorProgram {
 }
 
 export function createDriver(address: DriverAddress): ProgramDriver {
-  return { address, past: createPast(), recallTimer: undefined };
+  return { address, past: createDriverUpdateHistory(), recallTimer: undefined };
 }
 
-export function listens({ driver, hasSubscribed, stream }: ExecutorProgram): boolean {
+export function isExecutorConnected({ driver, hasSubscribed, stream }: ExecutorProgram): boolean {
   return driver === undefined ? stream !== undefined : hasSubscribed;
 }

@@ -42,7 +42,7 @@ interface Changing {
   readonly result: Resources;
 }
 
-type Ending = Pick<mesos.OperationStatus, 'state' | 'message' | 'converted_resources'>;
+type OperationResult = Pick<mesos.OperationStatus, 'state' | 'message' | 'converted_resources'>;
 
 export class Operations {
   readonly updates: OperationUpdates;
@@ -103,7 +103,7 @@ export class Operations {
   }
 
   /** Runs `begin` after all earlier operations, or immediately if there are none. */
-  afterwards(begin: () => void): void {
+  runAfterPending(begin: () => void): void {
     if (this.isBusy) this.#waiting.push({ kind: 'launch', begin });
     else begin();
   }
@@ -202,7 +202,7 @@ export class Operations {
     this.#end(operation, { state: 'OPERATION_FINISHED', converted_resources: converted });
   }
 
-  #end(operation: OperationRecord, ending: Ending): void {
+  #end(operation: OperationRecord, ending: OperationResult): void {
     const { out } = this.#context;
     operation.status = { ...this.#statusOf(operation.info.id), ...ending, uuid: { value: freshUuid(this.#context) } };
     out.persist({ kind: 'put-operation', operation: toCheckpointOperation(operation) }, 'machine');

@@ -11,11 +11,11 @@ import { addTask, type FrameworkRecord } from '../model/framework.js';
 import { createTaskRun } from '../model/task-run.js';
 import { type AgentState, freshContainerId } from '../step/context.js';
 import type { TaskContext } from '../tasks/context.js';
-import type { Outcome } from '../tasks/ending.js';
-import { report } from '../tasks/report.js';
+import type { TaskOutcome } from '../tasks/ending.js';
+import { reportTaskStatus } from '../tasks/report.js';
 import type { UnknownTask } from '../tasks/unknown.js';
 
-interface Newcomer {
+interface IncomingTask {
   readonly frameworkId: string;
   readonly taskId: string;
   readonly executor: mesos.ExecutorInfo | undefined;
@@ -24,9 +24,9 @@ interface Newcomer {
 }
 
 /** Returns why the task cannot be added to its executor, or undefined if it can. */
-export function findObstacle(
+export function findExecutorConflict(
   { frameworks }: AgentState,
-  { executor, frameworkId, isNew, taskId }: Newcomer,
+  { executor, frameworkId, isNew, taskId }: IncomingTask,
 ): Pick<UnknownTask, 'reason' | 'message'> | undefined {
   const reason = 'REASON_EXECUTOR_TERMINATED';
   const known = frameworks.get(frameworkId)?.executors.get(executor?.executor_id.value ?? taskId);
@@ -37,28 +37,28 @@ export function findObstacle(
   return known.container.kill === undefined ? undefined : { reason, message: 'The executor is shutting down' };
 }
 
-export interface EnteredTask {
+export interface AdmittedTask {
   readonly info: mesos.TaskInfo;
   readonly executor: mesos.ExecutorInfo | undefined;
   /** The terminal outcome of a task that was rejected before launch. */
-  readonly refusal: Outcome | undefined;
+  readonly refusal: TaskOutcome | undefined;
   readonly group: string | undefined;
 }
 
 /**
- * Records and launches a task that passed `findObstacle`. Under the built-in executor, the caller launches the group
+ * Records and launches a task that passed `findExecutorConflict`. Under the built-in executor, the caller launches the group
  * once all its tasks are recorded.
  */
-export function enterTask(
+export function admitTask(
   context: TaskContext,
   framework: FrameworkRecord,
-  { executor: executorInfo, group, info, refusal }: EnteredTask,
+  { executor: executorInfo, group, info, refusal }: AdmittedTask,
 ): void {
   const executorId = (executorInfo?.executor_id ?? info.task_id).value;
   const known = framework.executors.get(executorId);
   const isThere = known !== undefined && known.container.phase !== 'over';
   const executor = isThere ? known : beginExecutor(context, framework, { executorId, info: executorInfo });
-  const home = homeIn(context, executor, refusal !== undefined && isThere);
+  const home = containerForTask(context, executor, refusal !== undefined && isThere);
   const isCommand = executorInfo === undefined;
   const task = createTaskRun({ info, container: home, group, isCommand, launchedAtMs: context.now.unixMs });
   addTask(framework, executor, task);
@@ -66,7 +66,7 @@ export function enterTask(
     home.phase = 'over';
     if (!isThere) executor.container.phase = 'over';
     context.out.saveExecutor(executor, 'machine');
-    report(context, task, refusal);
+    reportTaskStatus(context, task, refusal);
   } else if (isBuiltIn(executor)) return;
   else if (isThere) addToExecutor(context, framework, executor, task);
   else launchExecutor(context, framework, executor);
@@ -76,7 +76,7 @@ export function enterTask(
  * Returns the task's container. With `isApart`, a rejected task gets a placeholder instead of its running executor's
  * container.
  */
-function homeIn(context: TaskContext, executor: ExecutorRun, isApart: boolean): ContainerRun {
+function containerForTask(context: TaskContext, executor: ExecutorRun, isApart: boolean): ContainerRun {
   const { container } = executor;
   if (isBuiltIn(executor))
     return createContainerRun({ ...container, id: freshContainerId(context), parentId: container.id });

@@ -7,18 +7,18 @@ import { isRootUser } from '../../../../security/rules/root-user.js';
 import { dockerSemanticsOf } from '../../../../wire/docker-semantics.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import { isEngineContainer } from '../../../../wire/system-container.js';
+import { isDockerEngineContainer } from '../../../../wire/system-container.js';
 import { rolesOfFramework } from '../../../../wire/validation/framework-info.js';
 import { usersOfTask } from '../../../../wire/validation/task-users.js';
 import type { Context } from '../step/context.js';
-import type { Outcome } from '../tasks/ending.js';
+import type { TaskOutcome } from '../tasks/ending.js';
 
 /** Returns the outcome of an unauthorized task, or undefined if it is authorized. */
-export function findForbidden(
+export function authorizeTaskLaunch(
   { options: { approver = ALLOWS_EVERYTHING }, state: { forbidsRoot = false } }: Context,
   { executor, framework_info: framework, group }: link.RunTasks,
   task: mesos.TaskInfo,
-): Outcome | undefined {
+): TaskOutcome | undefined {
   if (approver === ALLOWS_EVERYTHING && !forbidsRoot) return undefined;
   // The principal is treated as unauthenticated, because the agent does not know the masters' accounts.
   const { principal } = framework;
@@ -26,7 +26,7 @@ export function findForbidden(
   const belonging = { owner: principal ?? '', roles: rolesOfFramework(framework) };
   const users = [...usersOfTask({ ...task, executor }, framework)];
   // A Docker Engine has no user namespace that would hold an image to the rights of its host user.
-  if (isEngineContainer(task.container) && dockerSemanticsOf(task) !== undefined) users.push('root');
+  if (isDockerEngineContainer(task.container) && dockerSemanticsOf(task) !== undefined) users.push('root');
   // A task without a user would inherit the agent's, which is usually root.
   const forbidden = users.find(
     (value) =>

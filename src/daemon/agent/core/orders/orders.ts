@@ -6,8 +6,8 @@ import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { completeTask } from '../executors/end.js';
 import { killGraceMs, stopExecutor, stopTask } from '../executors/stop.js';
-import { tellProgram } from '../executors/tell.js';
-import { listens } from '../model/executor-program.js';
+import { sendToExecutor } from '../executors/tell.js';
+import { isExecutorConnected } from '../model/executor-program.js';
 import { type FrameworkRecord, hasCapability } from '../model/framework.js';
 import type { TaskContext } from '../tasks/context.js';
 import { answerUnknownTask } from '../tasks/unknown.js';
@@ -102,9 +102,9 @@ export function passMessage(context: TaskContext, message: link.FrameworkMessage
   const frameworkId = message.framework_id.value;
   const executorId = message.executor_id.value;
   const program = context.state.frameworks.get(frameworkId)?.executors.get(executorId)?.program;
-  if (program !== undefined && listens(program)) {
+  if (program !== undefined && isExecutorConnected(program)) {
     context.state.passedMessages += 1;
-    tellProgram(context, program, { type: 'MESSAGE', message: { data: message.data } });
+    sendToExecutor(context, program, { type: 'MESSAGE', message: { data: message.data } });
     return;
   }
   context.state.ignoredMessages += 1;

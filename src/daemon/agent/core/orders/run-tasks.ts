@@ -1,19 +1,19 @@
 /** Handles RunTasks: accepts each task or immediately reports why it is rejected. */
 import { effectiveTask } from '../../../../runtime/effective-task.js';
-import { findAgentRefusal } from '../../../../runtime/task-refusal.js';
+import { findTaskRejection } from '../../../../runtime/task-refusal.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { launchMembers } from '../executors/groups.js';
-import { tellExit, UNKNOWN_STATUS } from '../executors/tell.js';
+import { sendExecutorExited, UNKNOWN_STATUS } from '../executors/tell.js';
 import { isBuiltIn } from '../model/executor-run.js';
 import { createFramework, type FrameworkRecord, hasCapability } from '../model/framework.js';
 import { type AgentState, freshContainerId } from '../step/context.js';
 import { liveTasksOf } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
-import type { Outcome } from '../tasks/ending.js';
+import type { TaskOutcome } from '../tasks/ending.js';
 import { answerUnknownTask, type UnknownTask } from '../tasks/unknown.js';
-import { enterTask, findObstacle } from './enter-task.js';
-import { findForbidden } from './may-run.js';
+import { admitTask, findExecutorConflict } from './enter-task.js';
+import { authorizeTaskLaunch } from './may-run.js';
 
 export function runTasks(context: TaskContext, message: link.RunTasks): void {
   const { out, state } = context;
@@ -26,14 +26,14 @@ export function runTasks(context: TaskContext, message: link.RunTasks): void {
     out.log('warn', 'tasks of a framework that is shutting down ignored', { frameworkId });
     return;
   }
-  const why = findCommonObstacle(state, message);
+  const why = findBatchRejection(state, message);
   if (why !== undefined) {
     refuseAll(context, message, why);
-    tellUnlaunched(context, message);
+    reportUnlaunchedExecutor(context, message);
     return;
   }
   const { tasks = [] } = message;
-  const refusals = tasks.map((info) => findForbidden(context, message, info) ?? refusalOf(message, info));
+  const refusals = tasks.map((info) => authorizeTaskLaunch(context, message, info) ?? refusalOf(message, info));
   // A group is accepted or rejected as a whole.
   const ofGroup = message.group ? refusals.find((refusal) => refusal !== undefined) : undefined;
   // The group id is random, because task ids may be reused while a terminal update is unacknowledged.
@@ -43,11 +43,11 @@ export function runTasks(context: TaskContext, message: link.RunTasks): void {
   const [isBegun] = tasks.map(isTaken);
   if (group !== undefined) launchEntered(context, message, group);
   // A launched executor's exit is reported through the normal path, even if it was immediate.
-  if (isBegun !== true) tellUnlaunched(context, message);
+  if (isBegun !== true) reportUnlaunchedExecutor(context, message);
 }
 
 /** Returns a reason to reject all tasks of the message, if there is one. */
-function findCommonObstacle(
+function findBatchRejection(
   { drain, frameworks, full }: AgentState,
   { framework_info, group, tasks = [] }: link.RunTasks,
 ): Pick<UnknownTask, 'reason' | 'message'> | undefined {
@@ -80,13 +80,13 @@ function launchEntered(context: TaskContext, { executor, framework_info }: link.
  * Reports an exit for an executor that was never launched, because the master accounts for it from the moment it sends
  * the launch.
  */
-function tellUnlaunched(context: TaskContext, { executor, framework_info, launch_executor }: link.RunTasks): void {
+function reportUnlaunchedExecutor(context: TaskContext, { executor, framework_info, launch_executor }: link.RunTasks): void {
   const frameworkId = framework_info.id?.value ?? '';
   if (executor === undefined || !launch_executor) return;
   const { executor_id } = executor;
   const known = context.state.frameworks.get(frameworkId)?.executors.get(executor_id.value);
   const isLive = known?.info !== undefined && known.container.phase !== 'over';
-  if (!isLive) tellExit(context, { framework_id: { value: frameworkId }, executor_id, status: UNKNOWN_STATUS });
+  if (!isLive) sendExecutorExited(context, { framework_id: { value: frameworkId }, executor_id, status: UNKNOWN_STATUS });
 }
 
 interface OfferedTask {
@@ -94,7 +94,7 @@ interface OfferedTask {
   readonly info: mesos.TaskInfo;
   readonly group: string | undefined;
   /** The terminal outcome of a task that was rejected before launch. */
-  readonly refusal: Outcome | undefined;
+  readonly refusal: TaskOutcome | undefined;
 }
 
 /**
@@ -111,10 +111,10 @@ function takeTask(context: TaskContext, message: link.RunTasks, offered: Offered
   }
   const { executor, framework_info: framework, tasks: [first] = [] } = message;
   const isNew = refusal !== undefined || (message.launch_executor && info === first);
-  const obstacle = findObstacle(state, { frameworkId, taskId, executor, isNew });
-  if (obstacle !== undefined) {
+  const conflict = findExecutorConflict(state, { frameworkId, taskId, executor, isNew });
+  if (conflict !== undefined) {
     const partitionAware = hasCapability(framework, 'PARTITION_AWARE');
-    answerUnknownTask(context, { frameworkId, taskId, partitionAware, ...obstacle });
+    answerUnknownTask(context, { frameworkId, taskId, partitionAware, ...conflict });
     return false;
   }
   const { ignored } = effectiveTask(info, executor, context.options.isolation);
@@ -126,7 +126,7 @@ function takeTask(context: TaskContext, message: link.RunTasks, offered: Offered
     });
   // Discard any pending "unknown task" update for this id, which is now outdated.
   streams.close(frameworkId, taskId);
-  enterTask(context, admitFramework(context, frameworkId, framework), {
+  admitTask(context, admitFramework(context, frameworkId, framework), {
     info,
     executor,
     refusal,
@@ -163,12 +163,12 @@ function admitFramework({ out, state }: TaskContext, id: string, info: mesos.Fra
   return framework;
 }
 
-function refusalOf(message: link.RunTasks, info: mesos.TaskInfo): Outcome | undefined {
-  const why = findAgentRefusal(message, info);
+function refusalOf(message: link.RunTasks, info: mesos.TaskInfo): TaskOutcome | undefined {
+  const why = findTaskRejection(message, info);
   return why === undefined ? undefined : failed(why);
 }
 
-function failed(why: string): Outcome {
+function failed(why: string): TaskOutcome {
   return {
     state: 'TASK_FAILED',
     source: 'SOURCE_AGENT',

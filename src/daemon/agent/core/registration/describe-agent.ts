@@ -5,7 +5,7 @@
 import { checkpointedOf } from '../../../../offers/resources/checkpointed.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import { hideInContainer, hideInHealthCheck } from '../../../../wire/hide-secrets.js';
+import { redactContainerSecrets, redactHealthCheckSecrets } from '../../../../wire/hide-secrets.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import { describeOperation } from '../model/operation.js';
 import type { TaskView } from '../model/view.js';
@@ -83,9 +83,9 @@ export function describeTask(framework: Pick<FrameworkRecord, 'info'>, run: Task
     statuses: [...run.statuses],
     labels: info.labels,
     discovery: info.discovery,
-    container: hideInContainer(info.container),
+    container: redactContainerSecrets(info.container),
     user: info.command?.user ?? info.executor?.command?.user ?? framework.info.user,
-    health_check: hideInHealthCheck(info.health_check),
+    health_check: redactHealthCheckSecrets(info.health_check),
     kill_policy: info.kill_policy,
     limits: info.limits,
   };

@@ -9,10 +9,10 @@ import { assert } from '../../../../base/assert.js';
 import type { TimerHandle } from '../../../../base/timers.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import { tellUntoldResizes } from '../executors/resize-task.js';
-import { tellUntoldExits } from '../executors/tell.js';
+import { flushResizeResults } from '../executors/resize-task.js';
+import { flushExecutorExits } from '../executors/tell.js';
 import { maybeEndDrain, onRegisteredWhileDraining } from '../lifecycle/drain.js';
-import { describeRoom } from '../lifecycle/room.js';
+import { buildUpdateAgent } from '../lifecycle/room.js';
 import { REGISTRATION_BACKOFF_MAX_MS } from '../limits.js';
 import { saveAgent, sendWhenDurable } from '../step/context.js';
 import type { TaskContext } from '../tasks/context.js';
@@ -44,7 +44,7 @@ export class Registration {
   }
 
   /** Whether a registration request is unanswered. */
-  get isAsking(): boolean {
+  get isRegistering(): boolean {
     return !this.#context.state.registered && (this.#link?.attempts ?? 0) > 0;
   }
 
@@ -132,9 +132,9 @@ export class Registration {
       master: current.welcome.master_info.id,
     });
     onRegisteredWhileDraining(this.#context);
-    tellUntoldExits(this.#context);
-    tellUntoldResizes(this.#context);
-    sendWhenDurable(this.#context, { update_agent: describeRoom(this.#context) });
+    flushExecutorExits(this.#context);
+    flushResizeResults(this.#context);
+    sendWhenDurable(this.#context, { update_agent: buildUpdateAgent(this.#context) });
     streams.resume();
     operations.updates.resume();
   }
@@ -162,7 +162,7 @@ export class Registration {
     this.#registerAfter(current, this.#backoffMs(current.attempts));
   }
 
-  onSilence(): void {
+  onPingTimeout(): void {
     if (this.#link === undefined) return;
     const detail = `no ping within ${Math.round(this.#link.pingTimeoutMs)} ms`;
     this.#context.out.log('warn', 'the master is silent, looking for it again', { detail });

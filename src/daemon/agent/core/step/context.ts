@@ -12,7 +12,7 @@ import type { OperationRecord } from '../model/operation.js';
 import type { TaskRun } from '../model/task-run.js';
 import type { Drain } from '../model/view.js';
 import type { AgentCoreOptions } from '../options.js';
-import type { AgentMessage, AgentPlace, CheckKind } from '../protocol.js';
+import type { AgentMessage, AgentAddress, CheckKind } from '../protocol.js';
 import type { Outbox } from './outbox.js';
 
 export type AgentTimer =
@@ -30,7 +30,7 @@ export type AgentTimer =
   | { readonly kind: 'check'; readonly task: TaskRun; readonly check: CheckKind }
   | { readonly kind: 'end-patience' };
 
-export interface UntoldExit {
+export interface UnreportedExit {
   readonly info: mesos.ExecutorInfo;
   readonly exited: link.ExecutorExited;
 }
@@ -66,7 +66,7 @@ export interface AgentState {
   /** Group tasks that started or exited during this event and whose group has yet to be updated. */
   readonly changedMembers: TaskRun[];
   /** Executor exits since the first registration attempt, to be reported once the agent is registered. */
-  untoldExits: UntoldExit[];
+  untoldExits: UnreportedExit[];
   /** Task resizes in progress, including dry runs, by request uuid. */
   readonly resizes: Map<string, { readonly task: TaskRun; readonly isTrial: boolean }>;
   /** Resize results to be reported once the agent is registered. */
@@ -114,7 +114,7 @@ export function sendWhenDurable(context: Context, frame: AgentMessage): void {
 }
 
 /** Records a change of the host's address. */
-export function moveAgent(context: Context, { hostname, ip }: AgentPlace): void {
+export function updateAgentAddress(context: Context, { hostname, ip }: AgentAddress): void {
   const { state } = context;
   if (state.ip === ip && state.agentInfo.hostname === hostname) return;
   context.out.log('info', 'the address of this machine has changed', { from: state.ip, to: ip });

@@ -3,7 +3,7 @@ import { type EffectiveTask, effectiveTask } from '../../../../runtime/effective
 import { namedNetworks } from '../../../../wire/named-networks.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { TaskRun } from '../model/task-run.js';
-import type { TaskPlace } from '../protocol.js';
+import type { TaskLocation } from '../protocol.js';
 import type { Context } from './context.js';
 
 /** Returns the task and its executor without the fields that have no effect on this agent. */
@@ -11,7 +11,7 @@ export function effectiveOf({ options, state }: Context, { executorId, framework
   return effectiveTask(info, state.frameworks.get(frameworkId)?.executors.get(executorId)?.info, options.isolation);
 }
 
-export function placeOf(context: Context, framework: Pick<FrameworkRecord, 'info'>, run: TaskRun): TaskPlace {
+export function taskLocationOf(context: Context, framework: Pick<FrameworkRecord, 'info'>, run: TaskRun): TaskLocation {
   const { executorId } = run;
   const { id, parentId } = run.container;
   const { executor, task } = effectiveOf(context, run);

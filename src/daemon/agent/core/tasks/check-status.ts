@@ -1,9 +1,9 @@
 /** Converts check results to the `check_status` field of task statuses. */
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import type { CheckFinding } from '../protocol.js';
+import type { TaskCheckResult } from '../protocol.js';
 
 /** Builds the check status. Its type-specific member is empty before the first result and after an error. */
-export function checkStatusOf(check: mesos.CheckInfo, finding?: CheckFinding): mesos.CheckStatusInfo {
+export function checkStatusOf(check: mesos.CheckInfo, finding?: TaskCheckResult): mesos.CheckStatusInfo {
   switch (check.type) {
     case 'COMMAND':
       return { type: check.type, command: finding?.kind === 'exited' ? { exit_code: finding.exitCode } : {} };

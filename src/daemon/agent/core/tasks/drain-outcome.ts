@@ -1,16 +1,16 @@
 /** Adjusts the state and reason of killed tasks during a drain. See docs/protocol.md#draining. */
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { hasCapability } from '../model/framework.js';
-import type { Outcome } from './ending.js';
+import type { TaskOutcome } from './ending.js';
 
 /** Outcomes other than kills are returned unchanged. */
 export function outcomeWhileDraining(
-  outcome: Outcome,
+  outcome: TaskOutcome,
   config: mesos.DrainConfig,
   framework: mesos.FrameworkInfo | undefined,
-): Outcome {
+): TaskOutcome {
   if (outcome.state !== 'TASK_KILLED' && outcome.state !== 'TASK_KILLING') return outcome;
-  const because: Outcome = { ...outcome, reason: 'REASON_AGENT_DRAINING' };
+  const because: TaskOutcome = { ...outcome, reason: 'REASON_AGENT_DRAINING' };
   const isGone =
     outcome.state === 'TASK_KILLED' &&
     config.mark_gone === true &&

@@ -9,7 +9,7 @@ import type { KillIntent } from '../model/container-run.js';
 import { describeWaitStatus, isSuccess } from './wait-status.js';
 
 /** The part of a TaskStatus that says what happened. */
-export interface Outcome {
+export interface TaskOutcome {
   readonly state: mesos.TaskState;
   readonly source: mesos.TaskStatus_Source;
   readonly reason?: mesos.TaskStatus_Reason | undefined;
@@ -45,7 +45,7 @@ export function outcomeOfTermination(
   termination: Pick<ContainerTermination, 'waitStatus' | 'limitation' | 'cause'>,
   kill: KillIntent | undefined,
   what: 'Command' | 'Container' = 'Command',
-): Outcome {
+): TaskOutcome {
   const { cause, limitation, waitStatus } = termination;
   if (limitation !== undefined) return outcomeOfLimitation(limitation);
   if (waitStatus === undefined)
@@ -71,13 +71,13 @@ export function outcomeOfTermination(
  * Returns the outcome of a group task, worded like the default executor of Mesos: the exit status, followed by the
  * cause unless the scheduler killed the task.
  */
-export function outcomeOfMember(
+export function outcomeOfGroupTask(
   termination: Pick<ContainerTermination, 'waitStatus' | 'limitation' | 'cause'>,
   kill: KillIntent | undefined,
-): Outcome {
+): TaskOutcome {
   const { limitation, waitStatus } = termination;
   const cause = limitation?.message ?? termination.cause ?? kill?.message;
-  const outcome: Outcome =
+  const outcome: TaskOutcome =
     waitStatus === undefined
       ? {
           state: 'TASK_FAILED',
@@ -94,7 +94,7 @@ function withCause(message: string, cause: string | undefined): string {
   return cause === undefined ? message : `${message}: ${cause}`;
 }
 
-function outcomeOfLimitation(limitation: NonNullable<ContainerTermination['limitation']>): Outcome {
+function outcomeOfLimitation(limitation: NonNullable<ContainerTermination['limitation']>): TaskOutcome {
   return {
     state: 'TASK_FAILED',
     source: 'SOURCE_AGENT',
@@ -109,11 +109,11 @@ export function outcomeOfExecutorEnd(
   { cause, limitation, waitStatus }: Pick<ContainerTermination, 'waitStatus' | 'limitation' | 'cause'>,
   kill: KillIntent | undefined,
   partitionAware: boolean,
-): Outcome {
+): TaskOutcome {
   if (limitation !== undefined) return outcomeOfLimitation(limitation);
   const how = waitStatus === undefined ? 'nobody saw how' : `the executor ${describeWaitStatus(waitStatus)}`;
   return (
-    outcomeOfVerdict(kill, partitionAware) ?? {
+    outcomeOfAgentKill(kill, partitionAware) ?? {
       state: 'TASK_FAILED',
       source: 'SOURCE_AGENT',
       reason: 'REASON_EXECUTOR_TERMINATED',
@@ -122,7 +122,7 @@ export function outcomeOfExecutorEnd(
   );
 }
 
-const VERDICTS: Partial<Record<KillIntent['cause'], mesos.TaskStatus_Reason>> = {
+const AGENT_KILL_REASONS: Partial<Record<KillIntent['cause'], mesos.TaskStatus_Reason>> = {
   EXECUTOR_SILENT: 'REASON_EXECUTOR_REGISTRATION_TIMEOUT',
   EXECUTOR_AWAY: 'REASON_EXECUTOR_REREGISTRATION_TIMEOUT',
   RESIZE_FAILED: 'REASON_CONTAINER_UPDATE_FAILED',
@@ -133,8 +133,8 @@ const VERDICTS: Partial<Record<KillIntent['cause'], mesos.TaskStatus_Reason>> = 
  * Returns the task outcome if the agent itself destroyed the executor, and otherwise undefined. Tasks of an executor
  * that never registered have failed; others are gone or lost, because their result is unknown.
  */
-export function outcomeOfVerdict(kill: KillIntent | undefined, partitionAware: boolean): Outcome | undefined {
-  const reason = kill === undefined ? undefined : VERDICTS[kill.cause];
+export function outcomeOfAgentKill(kill: KillIntent | undefined, partitionAware: boolean): TaskOutcome | undefined {
+  const reason = kill === undefined ? undefined : AGENT_KILL_REASONS[kill.cause];
   if (reason === undefined) return undefined;
   const goneState = partitionAware ? 'TASK_GONE' : 'TASK_LOST';
   const state = kill?.cause === 'EXECUTOR_SILENT' ? 'TASK_FAILED' : goneState;
@@ -148,16 +148,16 @@ export function outcomeOfPreemption(
   { limitation, waitStatus }: Pick<ContainerTermination, 'waitStatus' | 'limitation'>,
   kill: KillIntent | undefined,
   partitionAware: boolean,
-): Outcome | undefined {
+): TaskOutcome | undefined {
   const wasDone = limitation !== undefined || (waitStatus !== undefined && isSuccess(waitStatus));
-  return kill?.cause === 'PREEMPTED' && !wasDone ? outcomeOfVerdict(kill, partitionAware) : undefined;
+  return kill?.cause === 'PREEMPTED' && !wasDone ? outcomeOfAgentKill(kill, partitionAware) : undefined;
 }
 
 /**
  * Whether the command provably never started: the supervisor recorded an exit but no start. This happens if the agent
  * dies between checkpointing a launch and releasing it.
  */
-export function neverBegan(
+export function neverStarted(
   termination: Pick<ContainerTermination, 'waitStatus' | 'startedAtMs' | 'finishedAtMs' | 'limitation'>,
 ): boolean {
   const { finishedAtMs, limitation, startedAtMs, waitStatus } = termination;
@@ -167,7 +167,7 @@ export function neverBegan(
 }
 
 /** Returns the outcome of a task whose command never started. */
-export function outcomeOfFailedLaunch(message: string, kill: KillIntent | undefined): Outcome {
+export function outcomeOfFailedLaunch(message: string, kill: KillIntent | undefined): TaskOutcome {
   if (kill === undefined)
     return {
       state: 'TASK_FAILED',
@@ -191,7 +191,7 @@ export function outcomeOfFailedLaunch(message: string, kill: KillIntent | undefi
 }
 
 /** Mesos drops the task when it cannot give the sandbox to the task's user. */
-export function outcomeOfUnknownUser(message: string, partitionAware: boolean): Outcome {
+export function outcomeOfUnknownUser(message: string, partitionAware: boolean): TaskOutcome {
   return {
     state: droppedState(partitionAware),
     source: 'SOURCE_AGENT',
@@ -204,7 +204,7 @@ export function outcomeOfUnknownUser(message: string, partitionAware: boolean): 
  * Returns the outcome of a task whose container has no exit record, because the host rebooted or the record was lost. A
  * task that was being killed is reported as killed.
  */
-export function outcomeOfLostContainer(kill: KillIntent | undefined, rebooted: boolean): Outcome {
+export function outcomeOfLostContainer(kill: KillIntent | undefined, rebooted: boolean): TaskOutcome {
   const cause = rebooted ? 'the machine was booted while the task ran' : 'its container left no trace on the machine';
   const message = `Abnormal executor termination: ${cause}`;
   if (kill === undefined)

@@ -4,7 +4,7 @@
  */
 import { present } from '../../../../base/assert.js';
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
-import { lineOfCall } from '../../../../http/audit/auditor.js';
+import { auditLineOfCall } from '../../../../http/audit/auditor.js';
 import type { Exchange } from '../../../../http/exchange.js';
 import * as agent from '../../../../wire/gen/agent.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
@@ -12,15 +12,15 @@ import type { MessageFormat } from '../../../../wire/media-type.js';
 import { decodeMessage } from '../../../../wire/message-body.js';
 import { RecordDecoder } from '../../../../wire/recordio.js';
 import { validateAgentCall } from '../../../../wire/validation/agent-call.js';
-import { refuseAttaching } from '../../access/container-rules.js';
+import { authorizeAttach } from '../../access/container-rules.js';
 import type { Sessions } from '../../sessions/sessions.js';
-import type { Keyboard } from '../../sessions/switchboard.js';
-import { OPERATOR_CALL_NEEDS } from '../call-needs.js';
-import type { AgentSite } from '../site.js';
-import { type Failure, NO_STREAMS, refuse } from './failure.js';
+import type { InputHandle } from '../../sessions/switchboard.js';
+import { OPERATOR_CALL_PERMISSIONS } from '../call-needs.js';
+import type { AgentHandlerContext } from '../site.js';
+import { type ContainerCallFailure, NO_STREAMS, refuse } from './failure.js';
 
-type Refusal = Rejection | Failure;
-type AttachSite = Pick<AgentSite, 'findView' | 'sessions'>;
+type AttachError = Rejection | ContainerCallFailure;
+type AttachContext = Pick<AgentHandlerContext, 'findView' | 'sessions'>;
 
 interface InputOptions {
   /** Returns a rejection if the caller may not attach to the container's input. */
@@ -33,25 +33,25 @@ interface InputOptions {
 const MAX_RECORD_BYTES = 4 * 1024 * 1024;
 const TYPE = 'ATTACH_CONTAINER_INPUT';
 
-export async function attachInput(site: AttachSite, exchange: Exchange, format: MessageFormat): Promise<void> {
+export async function attachInput(context: AttachContext, exchange: Exchange, format: MessageFormat): Promise<void> {
   const stop = new AbortController();
-  const input = new InputStream(site.sessions, format, {
+  const input = new InputStream(context.sessions, format, {
     refuse: (container_id) => {
       const call = { attach_container_input: { container_id } };
-      exchange.tellAuditor(() => lineOfCall(TYPE, OPERATOR_CALL_NEEDS[TYPE], call));
-      const view = present(site.findView(), 'nobody attaches before the agent has recovered');
-      return refuseAttaching(exchange, view, 'input', container_id);
+      exchange.tellAuditor(() => auditLineOfCall(TYPE, OPERATOR_CALL_PERMISSIONS[TYPE], call));
+      const view = present(context.findView(), 'nobody attaches before the agent has recovered');
+      return authorizeAttach(exchange, view, 'input', container_id);
     },
     onEnded: () => stop.abort(),
   });
-  let refusal: Refusal | undefined;
+  let refusal: AttachError | undefined;
   const take = async (chunk: Buffer) => {
     refusal = await input.take(chunk);
     if (refusal !== undefined) stop.abort();
   };
   const outcome = await exchange.streamBody(take, stop.signal);
   input.release();
-  if (outcome === 'ended') refusal ??= input.findLack();
+  if (outcome === 'ended') refusal ??= input.validateComplete();
   // Respond even if the client has disconnected, so that the audit log records the result.
   if (refusal === undefined) exchange.send({ status: 200 });
   else refuse(exchange, refusal);
@@ -62,7 +62,7 @@ class InputStream {
   readonly #sessions: Sessions;
   readonly #format: MessageFormat;
   readonly #options: InputOptions;
-  #keyboard: Keyboard | undefined;
+  #inputHandle: InputHandle | undefined;
   #hasTerminal = false;
   #isReleased = false;
 
@@ -73,14 +73,14 @@ class InputStream {
   }
 
   /** Returns an error if the stream is incomplete at this point. */
-  findLack(): Refusal | undefined {
+  validateComplete(): AttachError | undefined {
     if (this.#decoder.pendingBytes > 0) return reject('malformed', 'The stream ended within a record');
-    if (this.#keyboard === undefined) return reject('malformed', 'The stream ended before it named a container');
+    if (this.#inputHandle === undefined) return reject('malformed', 'The stream ended before it named a container');
     return undefined;
   }
 
   /** Processes a chunk. Resolves once the process has accepted the input, or to an error. */
-  async take(chunk: Buffer): Promise<Refusal | undefined> {
+  async take(chunk: Buffer): Promise<AttachError | undefined> {
     const records = this.#decoder.push(chunk);
     if (isRejection(records)) return records;
     for (const record of records) {
@@ -93,28 +93,28 @@ class InputStream {
 
   release(): void {
     this.#isReleased = true;
-    this.#keyboard?.release();
+    this.#inputHandle?.release();
   }
 
-  async #onCall({ attach_container_input: input, type }: agent.Call): Promise<Refusal | undefined> {
+  async #onCall({ attach_container_input: input, type }: agent.Call): Promise<AttachError | undefined> {
     if (type !== TYPE || input === undefined)
       return reject('unsupported-media-type', 'Only ATTACH_CONTAINER_INPUT is sent as a stream');
-    if (this.#keyboard === undefined) return this.#attach(input);
+    if (this.#inputHandle === undefined) return this.#attach(input);
     if (input.process_io === undefined) return reject('invalid', 'Expecting PROCESS_IO after the first record');
-    return this.#onProcessIo(this.#keyboard, input.process_io);
+    return this.#onProcessIo(this.#inputHandle, input.process_io);
   }
 
-  async #attach({ container_id: id }: agent.Call_AttachContainerInput): Promise<Refusal | undefined> {
+  async #attach({ container_id: id }: agent.Call_AttachContainerInput): Promise<AttachError | undefined> {
     if (id === undefined) return reject('invalid', 'Expecting CONTAINER_ID in the first record');
     const refusal = this.#options.refuse(id);
     if (refusal !== undefined) return refusal;
     const switchboard = await this.#sessions.findStreams(id);
     if (isRejection(switchboard)) return switchboard;
     if (switchboard === 'none') return NO_STREAMS;
-    this.#keyboard = switchboard.takeKeyboard();
-    if (this.#keyboard === undefined) return reject('conflict', 'Multiple input connections are not allowed');
+    this.#inputHandle = switchboard.acquireInput();
+    if (this.#inputHandle === undefined) return reject('conflict', 'Multiple input connections are not allowed');
     if (this.#isReleased) {
-      this.#keyboard.release();
+      this.#inputHandle.release();
       return reject('unavailable', 'The client disconnected while the agent was attaching');
     }
     this.#hasTerminal = switchboard.hasTerminal;
@@ -122,15 +122,15 @@ class InputStream {
     return undefined;
   }
 
-  async #onProcessIo(keyboard: Keyboard, { control, data }: agent.ProcessIO): Promise<Refusal | undefined> {
+  async #onProcessIo(inputHandle: InputHandle, { control, data }: agent.ProcessIO): Promise<AttachError | undefined> {
     const size = control?.tty_info?.window_size;
     if (size !== undefined) {
       if (!this.#hasTerminal) return reject('invalid', 'Unable to set the window size: the container has no terminal');
-      keyboard.resize(size);
+      inputHandle.resize(size);
     }
     if (data?.data === undefined) return undefined;
-    if (data.data.length > 0) await keyboard.write(data.data);
-    else if (!this.#hasTerminal) await keyboard.endInput();
+    if (data.data.length > 0) await inputHandle.write(data.data);
+    else if (!this.#hasTerminal) await inputHandle.endInput();
     return undefined;
   }
 }

@@ -7,27 +7,27 @@ import type { Exchange } from '../../../../http/exchange.js';
 import type * as agent from '../../../../wire/gen/agent.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { negotiateAgentResponse } from '../../../../wire/media-type.js';
-import type { Answer, ReceivedCall } from '../../../http/handle-call.js';
-import { refuseAttaching, refuseDeed, refuseLaunch } from '../../access/container-rules.js';
-import type { ContainerEnd } from '../../containers/container-end.js';
+import type { CallApiResult, ReceivedCall } from '../../../http/handle-call.js';
+import { authorizeAttach, authorizeContainerAction, authorizeContainerLaunch } from '../../access/container-rules.js';
+import type { ContainerExit } from '../../containers/container-end.js';
 import { formatContainerId, outermost } from '../../containers/container-id.js';
 import type { AgentView } from '../../core/model/view.js';
-import type { AgentSite } from '../site.js';
-import { Failure, NO_STREAMS, refuse } from './failure.js';
+import type { AgentHandlerContext } from '../site.js';
+import { ContainerCallFailure, NO_STREAMS, refuse } from './failure.js';
 import { type FoundContainer, findContainer } from './find-container.js';
 import { ProcessIoStream } from './process-io-stream.js';
 
 const SIGKILL = 9;
 
-type ContainerAnswer = Promise<Answer<agent.Response>>;
+type ContainerResponse = Promise<CallApiResult<agent.Response>>;
 
 /** The context of a container call handler. */
-export interface ContainerSite {
-  readonly site: AgentSite;
+export interface ContainerCallContext {
+  readonly site: AgentHandlerContext;
   readonly view: AgentView;
 }
 
-type Handler = (at: ContainerSite, received: ReceivedCall<agent.Call>) => ContainerAnswer;
+type Handler = (at: ContainerCallContext, received: ReceivedCall<agent.Call>) => ContainerResponse;
 
 /** Handlers by call type. Other calls are unsupported or do not concern containers. */
 export const CONTAINER_CALLS: Readonly<Partial<Record<agent.Call_Type, Handler>>> = {
@@ -36,11 +36,11 @@ export const CONTAINER_CALLS: Readonly<Partial<Record<agent.Call_Type, Handler>>
   LAUNCH_NESTED_CONTAINER_SESSION: launchSession,
   ATTACH_CONTAINER_OUTPUT: attachOutput,
   WAIT_CONTAINER: async (at, { call, exchange }) => {
-    const ended = await endOf(at, exchange, call.wait_container?.container_id);
+    const ended = await waitForExit(at, exchange, call.wait_container?.container_id);
     return isRejection(ended) ? ended : { type: 'WAIT_CONTAINER', wait_container: ended };
   },
   WAIT_NESTED_CONTAINER: async (at, { call, exchange }) => {
-    const ended = await endOf(at, exchange, call.wait_nested_container?.container_id);
+    const ended = await waitForExit(at, exchange, call.wait_nested_container?.container_id);
     return isRejection(ended) ? ended : { type: 'WAIT_NESTED_CONTAINER', wait_nested_container: ended };
   },
   KILL_CONTAINER: (at, received) => kill(at, received, received.call.kill_container),
@@ -55,38 +55,38 @@ function unknownContainer(id: mesos.ContainerID | undefined): Rejection {
 
 /** Launches a container and responds once its command is running. */
 async function launch(
-  { site, view }: ContainerSite,
+  { site, view }: ContainerCallContext,
   exchange: Exchange,
   request: agent.Call_LaunchContainer | undefined,
-): ContainerAnswer {
+): ContainerResponse {
   if (request === undefined) return unknownContainer(undefined);
   if (view.full !== undefined)
     return reject('unavailable', `The agent takes no containers until there is room: ${view.full}`);
-  const forbidden = refuseLaunch(exchange, view, 'container', request);
+  const forbidden = authorizeContainerLaunch(exchange, view, 'container', request);
   if (forbidden !== undefined) return forbidden;
   const launched = await launchOne(site, request);
   if (isRejection(launched)) return launched;
-  if (launched instanceof Failure) refuse(exchange, launched);
+  if (launched instanceof ContainerCallFailure) refuse(exchange, launched);
   else exchange.send({ status: launched === 'taken' ? 202 : 200 });
   return undefined;
 }
 
 /** Launches the container unless a session uses its id. Both share one id space. */
-async function launchOne({ containers, sessions }: AgentSite, request: agent.Call_LaunchContainer) {
+async function launchOne({ containers, sessions }: AgentHandlerContext, request: agent.Call_LaunchContainer) {
   if (sessions.isTaken(request.container_id)) return 'taken';
-  return containers.launch(request).catch((error: unknown) => new Failure(messageOf(error)));
+  return containers.launch(request).catch((error: unknown) => new ContainerCallFailure(messageOf(error)));
 }
 
 async function launchSession(
-  { site: { containers, sessions }, view }: ContainerSite,
+  { site: { containers, sessions }, view }: ContainerCallContext,
   { call, exchange }: ReceivedCall<agent.Call>,
-): ContainerAnswer {
+): ContainerResponse {
   const launch = call.launch_nested_container_session;
   const media = mediaOf(exchange);
   if (launch === undefined) return unknownContainer(undefined);
   if (isRejection(media)) return media;
   const userScope = sessions.userScopeOf(launch.container_id);
-  const forbidden = refuseLaunch(exchange, view, 'container_session', { ...launch, userScope });
+  const forbidden = authorizeContainerLaunch(exchange, view, 'container_session', { ...launch, userScope });
   if (forbidden !== undefined) return forbidden;
   const { command, container, container_id: id } = launch;
   const isTaken = containers.find(id) !== undefined;
@@ -98,13 +98,13 @@ async function launchSession(
 }
 
 async function attachOutput(
-  { site: { sessions }, view }: ContainerSite,
+  { site: { sessions }, view }: ContainerCallContext,
   { call, exchange }: ReceivedCall<agent.Call>,
-): ContainerAnswer {
+): ContainerResponse {
   const id = call.attach_container_output?.container_id;
   const media = mediaOf(exchange);
   if (isRejection(media)) return media;
-  const forbidden = id && refuseAttaching(exchange, view, 'output', id);
+  const forbidden = id && authorizeAttach(exchange, view, 'output', id);
   if (forbidden !== undefined) return forbidden;
   const switchboard = id === undefined ? unknownContainer(id) : await sessions.findStreams(id);
   if (isRejection(switchboard)) return switchboard;
@@ -124,12 +124,12 @@ function mediaOf(exchange: ReceivedCall<agent.Call>['exchange']): ReturnType<typ
   });
 }
 
-async function endOf(
-  { site, view }: ContainerSite,
+async function waitForExit(
+  { site, view }: ContainerCallContext,
   exchange: Exchange,
   id: mesos.ContainerID | undefined,
-): Promise<ContainerEnd | Rejection> {
-  const forbidden = id && refuseDeed(exchange, view, 'wait', id);
+): Promise<ContainerExit | Rejection> {
+  const forbidden = id && authorizeContainerAction(exchange, view, 'wait', id);
   if (forbidden !== undefined) return forbidden;
   const container = id && findContainer(site, view, id);
   if (container === undefined) return unknownContainer(id);
@@ -139,12 +139,12 @@ async function endOf(
 }
 
 async function kill(
-  { site, view }: ContainerSite,
+  { site, view }: ContainerCallContext,
   { exchange }: ReceivedCall<agent.Call>,
   request: agent.Call_KillContainer | undefined,
-): ContainerAnswer {
+): ContainerResponse {
   const id = request?.container_id;
-  const forbidden = id && refuseDeed(exchange, view, 'kill', id);
+  const forbidden = id && authorizeContainerAction(exchange, view, 'kill', id);
   if (forbidden !== undefined) return forbidden;
   const container = id && findContainer(site, view, id);
   if (container === undefined || container.isOver)
@@ -156,24 +156,24 @@ async function kill(
     await container.signal(request?.signal ?? SIGKILL);
     exchange.send({ status: 200 });
   } catch (error) {
-    refuse(exchange, new Failure(messageOf(error)));
+    refuse(exchange, new ContainerCallFailure(messageOf(error)));
   }
   return undefined;
 }
 
 async function remove(
-  { site, view }: ContainerSite,
+  { site, view }: ContainerCallContext,
   { exchange }: ReceivedCall<agent.Call>,
   request: agent.Call_RemoveContainer | undefined,
-): ContainerAnswer {
+): ContainerResponse {
   const id = request?.container_id;
-  const forbidden = id && refuseDeed(exchange, view, 'remove', id);
+  const forbidden = id && authorizeContainerAction(exchange, view, 'remove', id);
   if (forbidden !== undefined) return forbidden;
   const container = id && findContainer(site, view, id);
   if (id === undefined || (container === undefined && id.parent === undefined)) return unknownContainer(id);
   const failure = container === undefined ? findLostRoot({ site, view }, id) : await removeOne(container);
   if (failure === undefined) exchange.send({ status: 200 });
-  else refuse(exchange, new Failure(failure));
+  else refuse(exchange, new ContainerCallFailure(failure));
   return undefined;
 }
 
@@ -181,7 +181,7 @@ async function remove(
  * Returns an error if an unknown container's root is not running. Otherwise its removal succeeds, as in Mesos, because
  * check runners start no new check until the previous container is removed.
  */
-function findLostRoot({ site, view }: ContainerSite, id: mesos.ContainerID): string | undefined {
+function findLostRoot({ site, view }: ContainerCallContext, id: mesos.ContainerID): string | undefined {
   return findContainer(site, view, outermost(id))?.isOver === false ? undefined : 'Unknown root container';
 }
 

@@ -2,14 +2,14 @@
 import { isRejection, type Rejection } from '../../../../base/rejection.js';
 import { type Exchange, TEXT_PLAIN } from '../../../../http/exchange.js';
 
-export class Failure {
+export class ContainerCallFailure {
   constructor(readonly message: string) {}
 }
 
 /** The Mesos error, which clients recognize, for a container that cannot be attached to. */
-export const NO_STREAMS = new Failure('I/O switchboard server was disabled for this container');
+export const NO_STREAMS = new ContainerCallFailure('I/O switchboard server was disabled for this container');
 
-export function refuse(exchange: Exchange, refusal: Rejection | Failure): void {
+export function refuse(exchange: Exchange, refusal: Rejection | ContainerCallFailure): void {
   if (isRejection(refusal)) exchange.reject(refusal);
   else exchange.send({ status: 500, contentType: TEXT_PLAIN, body: refusal.message });
 }

@@ -5,18 +5,18 @@
 import { removeTree } from '../../../../runtime/sandbox/remove-tree.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { ClientContainers } from '../../containers/client-containers.js';
-import type { ContainerEnd } from '../../containers/container-end.js';
+import type { ContainerExit } from '../../containers/container-end.js';
 import { formatContainerId } from '../../containers/container-id.js';
 import { containerIdOf } from '../../core/model/container-run.js';
 import { isBuiltIn } from '../../core/model/executor-run.js';
 import type { AgentView, ContainerView, TaskView } from '../../core/model/view.js';
 import type { Sessions } from '../../sessions/sessions.js';
-import type { AgentSite } from '../site.js';
+import type { AgentHandlerContext } from '../site.js';
 
 export interface FoundContainer {
   readonly isOver: boolean;
   /** Resolves on exit, or to undefined if the container never ran. */
-  readonly ended: Promise<ContainerEnd | undefined>;
+  readonly ended: Promise<ContainerExit | undefined>;
   signal(signalNumber: number): Promise<void>;
   /** Called after a client has received the exit status. */
   onTold(): void;
@@ -27,8 +27,8 @@ export interface FoundContainer {
   readonly remove: (() => void | Promise<void>) | undefined;
 }
 
-export function findContainer(site: AgentSite, view: AgentView, id: mesos.ContainerID): FoundContainer | undefined {
-  return findSession(site.sessions, id) ?? findOfClient(site.containers, id) ?? findOfTask(site, view, id);
+export function findContainer(context: AgentHandlerContext, view: AgentView, id: mesos.ContainerID): FoundContainer | undefined {
+  return findSession(context.sessions, id) ?? findOfClient(context.containers, id) ?? findOfTask(context, view, id);
 }
 
 function findSession(sessions: Sessions, id: mesos.ContainerID): FoundContainer | undefined {
@@ -61,25 +61,25 @@ function findOfClient(containers: ClientContainers, id: mesos.ContainerID): Foun
   );
 }
 
-function findOfTask(site: AgentSite, view: AgentView, id: mesos.ContainerID): FoundContainer | undefined {
+function findOfTask(context: AgentHandlerContext, view: AgentView, id: mesos.ContainerID): FoundContainer | undefined {
   const outerId = id.parent?.value ?? id.value;
   for (const framework of view.frameworks.values())
     for (const executor of framework.executors.values()) {
       const { container } = executor;
       if (container.id !== outerId || container.phase !== 'running') continue;
       if (id.parent !== undefined)
-        return findMember(site, [...executor.tasks.values(), ...framework.completedTasks], id);
-      return running(site, container, isBuiltIn(executor) ? site.ends.ofGroup(container) : site.ends.of(container.id));
+        return findMember(context, [...executor.tasks.values(), ...framework.completedTasks], id);
+      return running(context, container, isBuiltIn(executor) ? context.ends.waitForGroupExit(container) : context.ends.of(container.id));
     }
   return undefined;
 }
 
 /** Finds a group task's container. Its exit status stays available while the parent exists, as in Mesos. */
-function findMember(site: AgentSite, tasks: readonly TaskView[], id: mesos.ContainerID): FoundContainer | undefined {
+function findMember(context: AgentHandlerContext, tasks: readonly TaskView[], id: mesos.ContainerID): FoundContainer | undefined {
   const name = formatContainerId(id);
   const task = tasks.find(({ container }) => formatContainerId(containerIdOf(container)) === name);
-  if (task?.container.phase === 'running') return running(site, task.container, site.ends.of(id.value));
-  const end = task && site.ends.findPast(id.value);
+  if (task?.container.phase === 'running') return running(context, task.container, context.ends.of(id.value));
+  const end = task && context.ends.findPast(id.value);
   if (task === undefined || end === undefined) return undefined;
   return {
     isOver: true,
@@ -87,14 +87,14 @@ function findMember(site: AgentSite, tasks: readonly TaskView[], id: mesos.Conta
     signal: () => Promise.resolve(),
     onTold: () => undefined,
     remove: async () => {
-      const removal = await removeTree(site.sandboxPath(task));
+      const removal = await removeTree(context.sandboxPath(task));
       if (removal.state === 'failed') throw removal.error;
-      site.ends.forget(id.value);
+      context.ends.forget(id.value);
     },
   };
 }
 
-function running({ signal }: AgentSite, { id, parentId }: ContainerView, ended: Promise<ContainerEnd>): FoundContainer {
+function running({ signal }: AgentHandlerContext, { id, parentId }: ContainerView, ended: Promise<ContainerExit>): FoundContainer {
   return {
     isOver: false,
     ended,

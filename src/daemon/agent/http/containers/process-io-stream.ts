@@ -6,7 +6,7 @@ import type { ContainerOutput } from '../../../../runtime/streams/frames.js';
 import * as agent from '../../../../wire/gen/agent.js';
 import type { ResponseMedia } from '../../../../wire/media-type.js';
 import { encodeEvent } from '../../../http/send-message.js';
-import type { Spectator } from '../../sessions/switchboard.js';
+import type { OutputSubscriber } from '../../sessions/switchboard.js';
 
 const HEARTBEAT_INTERVAL_MS = 30_000;
 const DAY_MS = 24 * 60 * 60 * 1000;
@@ -22,7 +22,7 @@ const LIMITS: StreamLimits = {
   endDeadlineMs: DAY_MS,
 };
 
-export class ProcessIoStream implements Spectator {
+export class ProcessIoStream implements OutputSubscriber {
   readonly #media: ResponseMedia;
   readonly #heartbeat: NodeJS.Timeout;
   readonly #writer: StreamWriter | undefined;

@@ -1,15 +1,15 @@
 /** Tracks the clients that wait for container exits. It limits their number and drops those that disconnect. */
 import { type Rejection, reject } from '../../../../base/rejection.js';
 import type { Exchange } from '../../../../http/exchange.js';
-import type { ContainerEnd } from '../../containers/container-end.js';
+import type { ContainerExit } from '../../containers/container-end.js';
 
 const MAX_WAITS = 4_096;
 
 /** Resolves on exit, or to undefined if the container never ran. */
-type Ended = Promise<ContainerEnd | undefined>;
-type Listener = (end: ContainerEnd | undefined) => void;
+type Ended = Promise<ContainerExit | undefined>;
+type Listener = (end: ContainerExit | undefined) => void;
 
-export class Waits {
+export class ContainerWaiters {
   /**
    * Removable listeners per exit promise. A promise retains its callbacks until it settles, which may take a year, so
    * each gets only one.
@@ -21,7 +21,7 @@ export class Waits {
   until(
     exchange: Pick<Exchange, 'isClosed' | 'onAbandoned'>,
     ended: Ended,
-  ): Promise<ContainerEnd | undefined | Rejection> {
+  ): Promise<ContainerExit | undefined | Rejection> {
     if (exchange.isClosed) return new Promise(() => undefined);
     if (this.#count >= MAX_WAITS)
       return Promise.resolve(reject('unavailable', `${MAX_WAITS} clients wait for containers of this agent already`));

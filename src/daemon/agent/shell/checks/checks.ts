@@ -7,9 +7,9 @@
  */
 import type { Duplex } from 'node:stream';
 import { messageOf } from '../../../../base/error.js';
-import { Slots } from '../../../../base/system/slots.js';
+import { Semaphore } from '../../../../base/system/slots.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import type { CheckEnded, CheckFinding, CheckRequest } from '../../core/protocol.js';
+import type { CheckEnded, TaskCheckResult, CheckRequest } from '../../core/protocol.js';
 import type { CommandChecks } from './command-checks.js';
 import { probeHttp } from './http-probe.js';
 import type { TaskNetwork } from './task-network.js';
@@ -22,24 +22,24 @@ const MAX_COMMANDS = 64;
  * A check releases its slot after this time, because waiting for a dead server is cheap and must not block other
  * checks.
  */
-const LONG_MS = 5_000;
+const SLOT_RELEASE_MS = 5_000;
 
-export interface ChecksOptions {
+export interface CheckRunnerOptions {
   readonly network: TaskNetwork;
   readonly commands: Pick<CommandChecks, 'run'>;
   post(event: CheckEnded): void;
 }
 
-type Probe = () => Promise<CheckFinding>;
+type Probe = () => Promise<TaskCheckResult>;
 
-export class Checks {
-  readonly #options: ChecksOptions;
-  readonly #connections = new Slots(MAX_CONNECTIONS);
-  readonly #commands = new Slots(MAX_COMMANDS);
+export class CheckRunner {
+  readonly #options: CheckRunnerOptions;
+  readonly #connections = new Semaphore(MAX_CONNECTIONS);
+  readonly #commands = new Semaphore(MAX_COMMANDS);
   readonly #sockets = new Set<Duplex>();
   #isClosed = false;
 
-  constructor(options: ChecksOptions) {
+  constructor(options: CheckRunnerOptions) {
     this.#options = options;
   }
 
@@ -57,14 +57,14 @@ export class Checks {
     for (const socket of this.#sockets) socket.destroy(new Error('the agent is stopping'));
   }
 
-  async #run({ containerId, kind, task }: CheckRequest, slots: Slots, probe: Probe): Promise<void> {
+  async #run({ containerId, kind, task }: CheckRequest, slots: Semaphore, probe: Probe): Promise<void> {
     const leave = await slots.take();
     if (this.#isClosed) return leave();
-    const patience = setTimeout(leave, LONG_MS).unref();
+    const slotTimer = setTimeout(leave, SLOT_RELEASE_MS).unref();
     const finding = await probe().catch(
-      (error: unknown): CheckFinding => ({ kind: 'unavailable', message: messageOf(error) }),
+      (error: unknown): TaskCheckResult => ({ kind: 'unavailable', message: messageOf(error) }),
     );
-    clearTimeout(patience);
+    clearTimeout(slotTimer);
     leave();
     if (!this.#isClosed)
       this.#options.post({ kind: 'check-ended', containerId, taskId: task.task_id.value, check: kind, finding });
@@ -75,7 +75,7 @@ export class Checks {
     return socket.once('close', () => this.#sockets.delete(socket));
   }
 
-  async #connect({ containerId, kind, task, timeoutMs }: CheckRequest): Promise<CheckFinding> {
+  async #connect({ containerId, kind, task, timeoutMs }: CheckRequest): Promise<TaskCheckResult> {
     const network: TaskNetwork = { connect: (target) => this.#keep(this.#options.network.connect(target)) };
     const { http, tcp, type } = (kind === 'check' ? task.check : task.health_check) ?? {};
     if (type === 'HTTP' && http !== undefined) {

@@ -10,14 +10,14 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { MesoError, messageOf } from '../../../../base/error.js';
 import { randomUuid } from '../../../../base/system/random.js';
-import { timerDelay } from '../../../../base/timer-delay.js';
+import { clampTimerDelay } from '../../../../base/timer-delay.js';
 import type { Containerizer, ContainerSpec, ContainerTermination } from '../../../../runtime/containerizer.js';
 import { exitStatusOfExec } from '../../../../runtime/launcher/failure.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import type { CheckFinding, CheckRequest } from '../../core/protocol.js';
+import type { TaskCheckResult, CheckRequest } from '../../core/protocol.js';
 import { describeWaitStatus } from '../../core/tasks/wait-status.js';
 import { programOf } from '../container-spec.js';
-import { Guests } from '../guests.js';
+import { ExecProcesses } from '../guests.js';
 import { ownVariables } from '../task-environment.js';
 import { notBegun, timedOut } from './findings.js';
 
@@ -26,7 +26,7 @@ export interface CommandChecksOptions {
   /** A directory used only for check output. */
   readonly directory: string;
   /** Returns the task's environment, user and working directory. */
-  surroundings(request: CheckRequest): Pick<ContainerSpec, 'environment' | 'user' | 'workingDir'>;
+  processContext(request: CheckRequest): Pick<ContainerSpec, 'environment' | 'user' | 'workingDir'>;
 }
 
 interface Run {
@@ -39,24 +39,24 @@ interface Run {
 
 const SIGKILL = 9;
 /**
- * A timer more than `LATE_MS` late means that the event loop stalled, so the command's exit gets `HEARING_MS` more to
+ * A timer more than `LATE_MS` late means that the event loop stalled, so the command's exit gets `STALL_GRACE_MS` more to
  * arrive.
  */
 const LATE_MS = 200;
-const HEARING_MS = 1_000;
+const STALL_GRACE_MS = 1_000;
 /** How long to wait for a process that the kernel cannot kill. */
 const DESTROY_DEADLINE_MS = 10_000;
 /** Maximum number of bytes read from the end of a run's output. */
-const MAX_SAID_BYTES = 1_000;
+const MAX_OUTPUT_BYTES = 1_000;
 
 export class CommandChecks {
   readonly #options: CommandChecksOptions;
-  readonly #guests: Guests;
+  readonly #execProcesses: ExecProcesses;
   readonly #running = new Set<string>();
 
   constructor(options: CommandChecksOptions) {
     this.#options = options;
-    this.#guests = new Guests(options.containerizer);
+    this.#execProcesses = new ExecProcesses(options.containerizer);
   }
 
   /** Removes check output left by an earlier agent process. Call it before the first run. */
@@ -66,10 +66,10 @@ export class CommandChecks {
 
   /** Handles a container exit. Returns false if the container is not a check. */
   onTerminated(termination: ContainerTermination): boolean {
-    return this.#guests.onTerminated(termination);
+    return this.#execProcesses.onTerminated(termination);
   }
 
-  async run(request: CheckRequest, command: mesos.CommandInfo): Promise<CheckFinding> {
+  async run(request: CheckRequest, command: mesos.CommandInfo): Promise<TaskCheckResult> {
     const { directory } = this.#options;
     const containerId = randomUuid();
     const run: Run = { containerId, logs: join(directory, containerId), hasBegun: false };
@@ -78,15 +78,15 @@ export class CommandChecks {
     try {
       // The parent is private to the agent, because the task's user owns each run's directory.
       mkdirSync(directory, { recursive: true, mode: 0o700 });
-      const finding = this.#launch(request, command, run);
-      const first = await Promise.race([finding, passed(request.timeoutMs, timer.signal)]);
+      const result = this.#launch(request, command, run);
+      const first = await Promise.race([result, passed(request.timeoutMs, timer.signal)]);
       if (first !== undefined) return first;
       if (!run.hasBegun) {
         // Destroying the container prevents the command from starting.
         await this.#options.containerizer.destroy(containerId);
         return notBegun(request.timeoutMs);
       }
-      await this.#destroy(containerId, finding);
+      await this.#destroy(containerId, result);
       return timedOut('Command', request.timeoutMs);
     } catch (error) {
       return { kind: 'unavailable', message: messageOf(error) };
@@ -102,14 +102,14 @@ export class CommandChecks {
     await Promise.allSettled([...this.#running].map((id) => this.#options.containerizer.destroy(id)));
   }
 
-  async #launch(request: CheckRequest, command: mesos.CommandInfo, run: Run): Promise<CheckFinding> {
+  async #launch(request: CheckRequest, command: mesos.CommandInfo, run: Run): Promise<TaskCheckResult> {
     const { containerId, logs } = run;
-    const host = { ...this.#options.surroundings(request), containerId: request.containerId, sandboxDir: logs };
+    const host = { ...this.#options.processContext(request), containerId: request.containerId, sandboxDir: logs };
     const program = { ...programOf(command), containerId, environment: ownVariables(command), user: command.user };
     try {
-      const { ended } = await this.#guests.launch(host, program);
+      const { ended } = await this.#execProcesses.launch(host, program);
       run.hasBegun = true;
-      return await findingOf(await ended, logs);
+      return await resultOf(await ended, logs);
     } catch (error) {
       const cannotRun = error instanceof MesoError && exitStatusOfExec(error) !== undefined;
       return { kind: cannotRun ? 'failed' : 'unavailable', message: messageOf(error) };
@@ -124,15 +124,15 @@ export class CommandChecks {
 
 async function passed(timeoutMs: number, signal: AbortSignal): Promise<undefined> {
   const dueMs = performance.now() + timeoutMs;
-  await delay(timerDelay(timeoutMs), undefined, { signal });
-  if (performance.now() - dueMs > LATE_MS) await delay(HEARING_MS, undefined, { signal });
+  await delay(clampTimerDelay(timeoutMs), undefined, { signal });
+  if (performance.now() - dueMs > LATE_MS) await delay(STALL_GRACE_MS, undefined, { signal });
 }
 
 /**
  * Converts an exit into a check result. SIGKILL is inconclusive, because it means that the task is exiting or out of
  * memory.
  */
-async function findingOf({ waitStatus }: ContainerTermination, logs: string): Promise<CheckFinding> {
+async function resultOf({ waitStatus }: ContainerTermination, logs: string): Promise<TaskCheckResult> {
   if (waitStatus === undefined || (waitStatus & 0x7f) === SIGKILL)
     return { kind: 'unavailable', message: 'the command was killed' };
   if ((waitStatus & 0x7f) !== 0) return { kind: 'failed', message: `its command ${describeWaitStatus(waitStatus)}` };
@@ -153,7 +153,7 @@ async function lastLineOf(path: string): Promise<string | undefined> {
   const file = await open(path);
   try {
     const { size } = await file.stat();
-    const length = Math.min(size, MAX_SAID_BYTES);
+    const length = Math.min(size, MAX_OUTPUT_BYTES);
     const { buffer } = await file.read(Buffer.alloc(length), 0, length, size - length);
     const line = buffer.toString().trimEnd().split('\n').at(-1)?.trim();
     return line === '' ? undefined : line;

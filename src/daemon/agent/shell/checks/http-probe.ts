@@ -4,11 +4,11 @@
  */
 import type { IncomingMessage } from 'node:http';
 import { messageOf } from '../../../../base/error.js';
-import { timerDelay } from '../../../../base/timer-delay.js';
+import { clampTimerDelay } from '../../../../base/timer-delay.js';
 import { hostAndPort } from '../../../../net/address.js';
 import { encryptUnverified, requestOver } from '../../../../net/dial.js';
-import type { CheckFinding } from '../../core/protocol.js';
-import { ownLackIn, timedOut } from './findings.js';
+import type { TaskCheckResult } from '../../core/protocol.js';
+import { agentExhaustionResult, timedOut } from './findings.js';
 import type { TaskNetwork, TaskPort } from './task-network.js';
 
 export interface HttpTarget extends TaskPort {
@@ -21,7 +21,7 @@ const MAX_REDIRECTS = 50;
 /** Reading stops at this size and the status code is used, so an endless response still has a result. */
 const MAX_BODY_BYTES = 1 << 20;
 
-export function probeHttp(network: TaskNetwork, target: HttpTarget, timeoutMs: number): Promise<CheckFinding> {
+export function probeHttp(network: TaskNetwork, target: HttpTarget, timeoutMs: number): Promise<TaskCheckResult> {
   return new Promise((resolve) => new HttpProbe(network, target, resolve).begin(timeoutMs));
 }
 
@@ -29,27 +29,27 @@ class HttpProbe {
   #redirects = 0;
   #hasEnded = false;
   #timer: NodeJS.Timeout | undefined;
-  #give: (() => void) | undefined;
+  #abort: (() => void) | undefined;
 
   constructor(
     private readonly network: TaskNetwork,
     private readonly target: HttpTarget,
-    private readonly resolve: (finding: CheckFinding) => void,
+    private readonly resolve: (result: TaskCheckResult) => void,
   ) {}
 
   begin(timeoutMs: number): void {
     // Process I/O that arrived during an event loop stall before timing out.
     const onLate = () => setImmediate(() => this.#end(timedOut('HTTP request', timeoutMs)));
-    this.#timer = setTimeout(onLate, timerDelay(timeoutMs));
+    this.#timer = setTimeout(onLate, clampTimerDelay(timeoutMs));
     this.#get(this.target.path);
   }
 
   #get(path: string): void {
     const { host, port, scheme } = this.target;
     const socket = this.network.connect(this.target);
-    this.#give = () => socket.destroy();
+    this.#abort = () => socket.destroy();
     const fail = (error: unknown) =>
-      this.#end(ownLackIn(error) ?? { kind: 'failed', message: `HTTP request failed: ${messageOf(error)}` });
+      this.#end(agentExhaustionResult(error) ?? { kind: 'failed', message: `HTTP request failed: ${messageOf(error)}` });
     socket.on('error', fail);
     try {
       const call = requestOver(scheme === 'https' ? encryptUnverified(socket) : socket, {
@@ -57,16 +57,16 @@ class HttpProbe {
         headers: { Host: hostAndPort(host, port), 'User-Agent': 'mesoctl', Accept: '*/*' },
       });
       call.on('error', fail);
-      call.on('response', (answer) => this.#onAnswer(answer, path));
+      call.on('response', (response) => this.#onResponse(response, path));
       call.end();
     } catch (error) {
       fail(error);
     }
   }
 
-  #onAnswer(answer: IncomingMessage, path: string): void {
-    const { headers, statusCode = 0 } = answer;
-    const next = statusCode >= 300 && statusCode < 400 ? this.#placeOf(headers.location, path) : undefined;
+  #onResponse(response: IncomingMessage, path: string): void {
+    const { headers, statusCode = 0 } = response;
+    const next = statusCode >= 300 && statusCode < 400 ? this.#redirectPath(headers.location, path) : undefined;
     const end = () => {
       if (this.#hasEnded) return;
       if (next === undefined) this.#end({ kind: 'answered', statusCode });
@@ -75,16 +75,16 @@ class HttpProbe {
       else this.#get(next);
     };
     let size = 0;
-    answer.on('data', (chunk: Buffer) => {
+    response.on('data', (chunk: Buffer) => {
       size += chunk.length;
       if (size > MAX_BODY_BYTES) this.#end({ kind: 'answered', statusCode });
     });
-    answer.once('end', end);
-    answer.on('error', (error) => this.#end({ kind: 'failed', message: `HTTP answer cut off: ${messageOf(error)}` }));
+    response.once('end', end);
+    response.on('error', (error) => this.#end({ kind: 'failed', message: `HTTP answer cut off: ${messageOf(error)}` }));
   }
 
   /** Returns the path of a same-origin redirect. Otherwise returns undefined, and the redirect itself is the result. */
-  #placeOf(location: string | undefined, path: string): string | undefined {
+  #redirectPath(location: string | undefined, path: string): string | undefined {
     const { host, port, scheme } = this.target;
     const origin = `${scheme}://${hostAndPort(host, port)}`;
     if (location === undefined || !URL.canParse(location, `${origin}${requestPath(path)}`)) return undefined;
@@ -93,11 +93,11 @@ class HttpProbe {
   }
 
   /** Completes the probe. Only the first result is used. */
-  #end(finding: CheckFinding): void {
+  #end(result: TaskCheckResult): void {
     this.#hasEnded = true;
     clearTimeout(this.#timer);
-    this.resolve(finding);
-    this.#give?.();
+    this.resolve(result);
+    this.#abort?.();
   }
 }
 

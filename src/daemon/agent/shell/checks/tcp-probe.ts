@@ -1,24 +1,24 @@
 /** Runs one TCP check, which tests whether the port accepts connections. */
 import { messageOf } from '../../../../base/error.js';
-import { timerDelay } from '../../../../base/timer-delay.js';
-import type { CheckFinding } from '../../core/protocol.js';
-import { ownLackIn, timedOut } from './findings.js';
+import { clampTimerDelay } from '../../../../base/timer-delay.js';
+import type { TaskCheckResult } from '../../core/protocol.js';
+import { agentExhaustionResult, timedOut } from './findings.js';
 import type { TaskNetwork, TaskPort } from './task-network.js';
 
-export function probeTcp(network: TaskNetwork, target: TaskPort, timeoutMs: number): Promise<CheckFinding> {
+export function probeTcp(network: TaskNetwork, target: TaskPort, timeoutMs: number): Promise<TaskCheckResult> {
   return new Promise((resolve) => {
     const socket = network.connect(target);
-    const end = (finding: CheckFinding) => {
+    const end = (finding: TaskCheckResult) => {
       clearTimeout(timer);
       resolve(finding);
       socket.destroy();
     };
     // Process I/O that arrived during an event loop stall before timing out.
     const onLate = () => setImmediate(() => end(timedOut('Connecting', timeoutMs)));
-    const timer = setTimeout(onLate, timerDelay(timeoutMs));
+    const timer = setTimeout(onLate, clampTimerDelay(timeoutMs));
     socket.once('connect', () => end({ kind: 'connected', succeeded: true }));
     socket.on('error', (error) =>
-      end(ownLackIn(error) ?? { kind: 'connected', succeeded: false, why: messageOf(error) }),
+      end(agentExhaustionResult(error) ?? { kind: 'connected', succeeded: false, why: messageOf(error) }),
     );
   });
 }

@@ -6,22 +6,22 @@
 import { Resources } from '../../../../offers/resources/resources.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import { addRecoveredFramework } from '../frameworks/lifecycle.js';
-import { type AgentFacts, AgentRecord } from '../model/agent.js';
+import { type AgentDetails, AgentRecord } from '../model/agent.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { ExecutorRecord } from '../model/holding.js';
 import type { TaskRecord } from '../model/task.js';
-import { countReturn } from '../offers/offer-hold.js';
-import { enterReported, totalWithOperations } from '../operations/book.js';
+import { resumeOffersIfRecovered } from '../offers/offer-hold.js';
+import { addReportedOperations, totalWithOperations } from '../operations/book.js';
 import type { Context } from '../step/context.js';
-import { addExecutor, addTask, unshelveTask } from '../tasks/tasks.js';
-import { tell } from '../tell/tell.js';
-import { moveAddress } from './channels.js';
-import { watchAgent } from './liveness.js';
+import { addExecutor, addTask, removeFromUnreachable } from '../tasks/tasks.js';
+import { publishChange } from '../tell/tell.js';
+import { updateAddressIndex } from './channels.js';
+import { startAgentPings } from './liveness.js';
 import { reportedExecutor, reportedTask } from './report.js';
 
 type Report = Pick<link.Reregister, 'tasks' | 'executor_infos' | 'frameworks' | 'operations'>;
 
-export interface Admitted {
+export interface AdmittedAgent {
   readonly agent: AgentRecord;
   readonly tasks: readonly TaskRecord[];
   /** Kill messages for reported tasks whose ids are now live on another agent. */
@@ -29,18 +29,18 @@ export interface Admitted {
 }
 
 /** Adds the agent in the disconnected state. `report` is empty for a new agent. */
-export function enterAgent(context: Context, agentId: string, facts: AgentFacts, report: Report): Admitted {
+export function addAgentRecord(context: Context, agentId: string, details: AgentDetails, report: Report): AdmittedAgent {
   const { state } = context;
-  const agent = new AgentRecord(agentId, facts, context.now.unixMs);
+  const agent = new AgentRecord(agentId, details, context.now.unixMs);
   agent.deactivation = state.deactivatedAgents.get(agentId);
   state.agents.set(agentId, agent);
   if (state.recoveredAgents.delete(agentId)) state.lastReturnMs = context.now.monotonicMs;
   state.unreachableAgents.delete(agentId);
   state.lostAgents.delete(agentId);
-  moveAddress(context, agent, facts.address);
+  updateAddressIndex(context, agent, details.address);
   adoptFrameworks(context, report);
-  enterReported(context, agent, report.operations ?? []);
-  agent.setTotal(totalWithOperations(agent, facts.total));
+  addReportedOperations(context, agent, report.operations ?? []);
+  agent.setTotal(totalWithOperations(agent, details.total));
   const executors = executorsOf(context, agentId, report);
   const { tasks, superseded } = tasksOf(context, report);
   const { info, capabilitySet: capabilities, total } = agent;
@@ -49,12 +49,12 @@ export function enterAgent(context: Context, agentId: string, facts: AgentFacts,
   context.allocator.deactivateAgent(agentId);
   for (const [framework, executor] of executors) addExecutor(context, framework, agent, executor);
   for (const [framework, task] of tasks) {
-    unshelveTask(context, framework, task.id);
+    removeFromUnreachable(context, framework, task.id);
     addTask(context, framework, agent, task);
   }
-  countReturn(context);
-  watchAgent(context, agent);
-  tell(context, { type: 'agent-added', agent });
+  resumeOffersIfRecovered(context);
+  startAgentPings(context, agent);
+  publishChange(context, { type: 'agent-added', agent });
   return { agent, tasks: tasks.map(([, task]) => task), superseded };
 }
 
@@ -71,7 +71,7 @@ export function adoptFrameworks(context: Context, report: Report): void {
 function executorsOf(context: Context, agentId: string, report: Report): [FrameworkRecord, ExecutorRecord][] {
   const found: [FrameworkRecord, ExecutorRecord][] = [];
   for (const info of report.executor_infos ?? []) {
-    const framework = livingFramework(context, info.framework_id?.value);
+    const framework = findLiveFramework(context, info.framework_id?.value);
     const executor = framework === undefined ? undefined : reportedExecutor(info, framework.id, agentId);
     if (framework !== undefined && executor !== undefined) found.push([framework, executor]);
     else context.outbox.log('warn', 'reported executor not entered', { agentId, executorId: info.executor_id.value });
@@ -85,7 +85,7 @@ function tasksOf(context: Context, report: Report) {
   const { lastReported } = context.state;
   for (const message of report.tasks ?? []) {
     const { framework_id, task_id } = message;
-    const framework = livingFramework(context, framework_id.value);
+    const framework = findLiveFramework(context, framework_id.value);
     const task = framework === undefined ? undefined : reportedTask(message, lastReported.get(framework));
     const fields = { frameworkId: framework_id.value, taskId: task_id.value };
     if (framework === undefined || task === undefined) context.outbox.log('warn', 'reported task not entered', fields);
@@ -101,7 +101,7 @@ function tasksOf(context: Context, report: Report) {
 }
 
 /** Returns the framework, or undefined if it is unknown or being removed. */
-export function livingFramework(context: Context, frameworkId: string | undefined): FrameworkRecord | undefined {
+export function findLiveFramework(context: Context, frameworkId: string | undefined): FrameworkRecord | undefined {
   const framework = context.state.frameworks.get(frameworkId ?? '');
   return framework?.removing === true ? undefined : framework;
 }

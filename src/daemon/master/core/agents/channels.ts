@@ -7,13 +7,13 @@ import type { AgentLink, AgentRecord } from '../model/agent.js';
 import type { ConnectionId } from '../protocol.js';
 import type { Context } from '../step/context.js';
 import type { Channel } from '../step/state.js';
-import { tellAgent } from '../tell/agent.js';
+import { sendToAgent } from '../tell/agent.js';
 
 /**
  * Updates the index of agents by HTTP address. The latest agent to announce an address gets the entry. If two connected
  * agents announce the same address, both keep their tasks.
  */
-export function moveAddress(context: Context, agent: AgentRecord, address: string | undefined): void {
+export function updateAddressIndex(context: Context, agent: AgentRecord, address: string | undefined): void {
   const { agents, agentsByAddress } = context.state;
   const other = address === undefined ? undefined : agents.get(agentsByAddress.get(address) ?? '');
   if (other?.connected === true && other !== agent)
@@ -73,7 +73,7 @@ export function bindAgent(context: Context, agent: AgentRecord, channel: Channel
 
 /** Sends the agent a shutdown message. Its later frames do not trigger a request to re-register. */
 export function shutDownAgent(context: Context, agent: AgentRecord, message: string): void {
-  tellAgent(context, agent, { shutdown: { message } });
+  sendToAgent(context, agent, { shutdown: { message } });
   const channel = agent.link === undefined ? undefined : findChannel(context, agent.link);
   if (channel !== undefined) channel.toldToReregister = true;
 }

@@ -3,17 +3,17 @@
  * the master learns otherwise (docs/architecture.md#what-may-be-lost).
  */
 import type { AgentRecord } from '../model/agent.js';
-import { rescindAllOf } from '../offers/inverse-offer-book.js';
+import { rescindAgentOffers } from '../offers/inverse-offer-book.js';
 import type { ConnectionId } from '../protocol.js';
 import type { Context } from '../step/context.js';
 import type { Channel } from '../step/state.js';
-import { tell } from '../tell/tell.js';
+import { publishChange } from '../tell/tell.js';
 import { bindAgent, findChannel } from './channels.js';
 import { resumeDrain } from './drain.js';
 import { awaitReregistration, handleSignOfLife } from './liveness.js';
-import { settleMachine } from './machine-mode.js';
-import { endLostResizes } from './resizes.js';
-import { settleRivals } from './rivals.js';
+import { applyMachineMode } from './machine-mode.js';
+import { failLostResizes } from './resizes.js';
+import { resolveDuplicateChecks } from './rivals.js';
 
 /**
  * Marks the agent as connected on `channel`. If the channel closed during the registry write, marks it as disconnected
@@ -35,10 +35,10 @@ export function connectAgent(
   }
   if (!agent.connected) agent.connectionSinceUnixMs = context.now.unixMs;
   bindAgent(context, agent, channel);
-  endLostResizes(context, agent);
+  failLostResizes(context, agent);
   agent.awaitsReturn = false;
-  settleMachine(context, agent);
-  tell(context, { type: 'agent-changed', agentId: agent.id, reason: how });
+  applyMachineMode(context, agent);
+  publishChange(context, { type: 'agent-changed', agentId: agent.id, reason: how });
   resumeDrain(context, agent);
   if (!agent.active) return;
   context.allocator.activateAgent(agent.id);
@@ -48,12 +48,12 @@ export function connectAgent(
 export function disconnectAgent(context: Context, agent: AgentRecord): void {
   if (agent.connected) agent.connectionSinceUnixMs = context.now.unixMs;
   agent.link = undefined;
-  endLostResizes(context, agent);
+  failLostResizes(context, agent);
   context.allocator.deactivateAgent(agent.id);
-  rescindAllOf(context, agent);
-  tell(context, { type: 'agent-changed', agentId: agent.id, reason: 'DISCONNECTED' });
+  rescindAgentOffers(context, agent);
+  publishChange(context, { type: 'agent-changed', agentId: agent.id, reason: 'DISCONNECTED' });
   awaitReregistration(context, agent);
-  settleRivals(agent, false);
+  resolveDuplicateChecks(agent, false);
 }
 
 /** Disconnects every agent that used the closed connection. */

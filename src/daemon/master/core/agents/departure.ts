@@ -6,36 +6,36 @@
 import { present } from '../../../../base/assert.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { isTerminal } from '../../../../wire/task-state.js';
-import { endWhatWasDetached } from '../frameworks/removal.js';
+import { removeDetachedFrameworkIfDone } from '../frameworks/removal.js';
 import { MAX_LOST_AGENTS } from '../limits.js';
 import type { AgentRecord } from '../model/agent.js';
 import { trimOldest } from '../model/bounded-history.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { TaskRecord } from '../model/task.js';
-import type { LostAgent } from '../model/view.js';
-import { reviewQuotas } from '../offers/allocate.js';
-import { rescindAllOf } from '../offers/inverse-offer-book.js';
-import { endOperations } from '../operations/book.js';
+import type { UnreachableAgentDetails } from '../model/view.js';
+import { requestQuotaAllocation } from '../offers/allocate.js';
+import { rescindAgentOffers } from '../offers/inverse-offer-book.js';
+import { terminateAgentOperations } from '../operations/book.js';
 import { timeInfo } from '../read/v1.js';
 import type { Context } from '../step/context.js';
-import { agentTurn } from '../step/turns.js';
-import { GONE, type Loss, lossStatus, removed } from '../tasks/loss.js';
-import { completeTask, removeExecutor, shelveTask, updateTask } from '../tasks/tasks.js';
-import { tellLost, tellUpdate } from '../tell/framework.js';
-import { tell } from '../tell/tell.js';
-import { closeChannel, moveAddress, shutDownAgent, unbindAgent } from './channels.js';
-import { endLostResizes } from './resizes.js';
-import { settleRivals } from './rivals.js';
+import { agentQueueKey } from '../step/turns.js';
+import { AGENT_GONE_LOSS, type TaskLoss, lossStatus, agentRemovedLoss } from '../tasks/loss.js';
+import { completeTask, removeExecutor, moveToUnreachable, updateTask } from '../tasks/tasks.js';
+import { broadcastAgentFailure, sendStatusUpdate } from '../tell/framework.js';
+import { publishChange } from '../tell/tell.js';
+import { closeChannel, updateAddressIndex, shutDownAgent, unbindAgent } from './channels.js';
+import { failLostResizes } from './resizes.js';
+import { resolveDuplicateChecks } from './rivals.js';
 
 /** The states given to the tasks and operations of a departing agent. */
-interface Ending extends Loss {
+interface DepartureOutcome extends TaskLoss {
   readonly operations: 'OPERATION_UNREACHABLE' | 'OPERATION_GONE_BY_OPERATOR';
 }
 
 /** Marks an unresponsive agent as unreachable. It may re-register later with its tasks. */
 export function markUnreachable(context: Context, agent: AgentRecord, why: string): void {
   const { signsOfLife } = agent;
-  context.turns.take(agentTurn(agent.id), (done) => {
+  context.turns.take(agentQueueKey(agent.id), (done) => {
     if (context.state.agents.get(agent.id) !== agent || agent.signsOfLife !== signsOfLife) {
       agent.awaitsRemoval = false;
       context.counters.add('slave_unreachable_canceled');
@@ -50,29 +50,29 @@ export function markUnreachable(context: Context, agent: AgentRecord, why: strin
         context.counters.add('slave_unreachable_completed');
         countRemoval(context, 'unhealthy');
         context.outbox.log('warn', 'agent unreachable', { agentId: agent.id, reason: why });
-        rememberLost(context, agent.id, unreachable_time, lostFactsOf(agent));
+        recordUnreachableAgent(context, agent.id, unreachable_time, lostAgentOf(agent));
         depart(context, agent, {
           message: why,
           aware: { state: 'TASK_UNREACHABLE', reason: 'REASON_AGENT_REMOVED' },
           unreachableTime: unreachable_time,
           operations: 'OPERATION_UNREACHABLE',
         });
-        tell(context, { type: 'agent-changed', agentId: agent.id, reason: 'UNREACHABLE', message: why });
-      } else logRefusal(context, agent.id, result.message);
+        publishChange(context, { type: 'agent-changed', agentId: agent.id, reason: 'UNREACHABLE', message: why });
+      } else logRegistryRejection(context, agent.id, result.message);
       done();
     });
   });
 }
 
 /** Records an agent as unreachable and retains its last known details for API reads. */
-export function rememberLost(context: Context, agentId: string, since: mesos.TimeInfo, facts: LostAgent): void {
+export function recordUnreachableAgent(context: Context, agentId: string, since: mesos.TimeInfo, details: UnreachableAgentDetails): void {
   const { unreachableAgents, lostAgents } = context.state;
   unreachableAgents.set(agentId, since);
-  lostAgents.set(agentId, facts);
+  lostAgents.set(agentId, details);
   trimOldest(lostAgents, MAX_LOST_AGENTS);
 }
 
-function lostFactsOf({ info, version, ip, registeredAtUnixMs, total }: AgentRecord): LostAgent {
+function lostAgentOf({ info, version, ip, registeredAtUnixMs, total }: AgentRecord): UnreachableAgentDetails {
   return { info, version, ip, registeredAtUnixMs, total };
 }
 
@@ -97,7 +97,7 @@ export function removeAgent(
   cause: RemovalCause,
   then: () => void = () => undefined,
 ): void {
-  context.turns.take(agentTurn(agent.id), (done) => {
+  context.turns.take(agentQueueKey(agent.id), (done) => {
     const end = () => {
       done();
       then();
@@ -110,7 +110,7 @@ export function removeAgent(
       if (result.ok) {
         countRemoval(context, cause);
         leave(context, agent, cause);
-      } else logRefusal(context, agent.id, result.message);
+      } else logRegistryRejection(context, agent.id, result.message);
       end();
     });
   });
@@ -122,56 +122,56 @@ function leave(context: Context, agent: AgentRecord, cause: RemovalCause): void 
   const { link } = agent;
   context.state.deactivatedAgents.delete(agent.id);
   depart(context, agent, {
-    ...removed(message),
+    ...agentRemovedLoss(message),
     operations: 'OPERATION_UNREACHABLE',
   });
   // An agent that received a shutdown message closes the channel itself.
   if (link !== undefined && cause !== 'machine-down') closeChannel(context, link);
-  tell(context, { type: 'agent-removed', agentId: agent.id, reason: told, hostname: agent.info.hostname });
+  publishChange(context, { type: 'agent-removed', agentId: agent.id, reason: told, hostname: agent.info.hostname });
 }
 
 /** Shuts down and removes an agent that the registry has marked gone. It can never re-register. */
-export function departGone(context: Context, agent: AgentRecord): void {
+export function removeGoneAgent(context: Context, agent: AgentRecord): void {
   shutDownAgent(context, agent, 'an operator marked this agent gone');
-  depart(context, agent, { ...GONE, operations: 'OPERATION_GONE_BY_OPERATOR' });
-  tell(context, { type: 'agent-removed', agentId: agent.id, reason: 'GONE', hostname: agent.info.hostname });
+  depart(context, agent, { ...AGENT_GONE_LOSS, operations: 'OPERATION_GONE_BY_OPERATOR' });
+  publishChange(context, { type: 'agent-removed', agentId: agent.id, reason: 'GONE', hostname: agent.info.hostname });
 }
 
-function depart(context: Context, agent: AgentRecord, ending: Ending): void {
+function depart(context: Context, agent: AgentRecord, outcome: DepartureOutcome): void {
   const { state } = context;
   for (const holding of agent.holdings.values()) {
     const framework = present(state.frameworks.get(holding.frameworkId), 'a holding has a framework');
-    for (const task of holding.tasks.values()) endTask(context, framework, task, ending);
+    for (const task of holding.tasks.values()) endTask(context, framework, task, outcome);
     for (const executor of holding.executors.values()) removeExecutor(context, framework, agent, executor);
-    endWhatWasDetached(context, framework);
+    removeDetachedFrameworkIfDone(context, framework);
   }
-  rescindAllOf(context, agent);
-  endOperations(context, agent, ending.operations, ending.message);
+  rescindAgentOffers(context, agent);
+  terminateAgentOperations(context, agent, outcome.operations, outcome.message);
   context.allocator.removeAgent(agent.id);
-  reviewQuotas(context);
+  requestQuotaAllocation(context);
   context.timers.cancel(agent.pingTimer);
   context.timers.cancel(agent.reregisterTimer);
   context.removals.cancel(agent.id);
   unbindAgent(context, agent);
-  endLostResizes(context, agent);
-  moveAddress(context, agent, undefined);
+  failLostResizes(context, agent);
+  updateAddressIndex(context, agent, undefined);
   state.agents.delete(agent.id);
-  settleRivals(agent, false);
-  tellLost(context, agent.id);
+  resolveDuplicateChecks(agent, false);
+  broadcastAgentFailure(context, agent.id);
 }
 
-function endTask(context: Context, framework: FrameworkRecord, task: TaskRecord, ending: Ending): void {
-  const status = lossStatus(context, framework, task, ending);
+function endTask(context: Context, framework: FrameworkRecord, task: TaskRecord, outcome: DepartureOutcome): void {
+  const status = lossStatus(context, framework, task, outcome);
   if (task.isTerminal) {
     // The agent may still hold the terminal update behind an unacknowledged one. The scheduler would then never see the task end.
-    if (!isTerminal(task.lastStatus?.state ?? task.state)) tellUpdate(context, framework, status);
+    if (!isTerminal(task.lastStatus?.state ?? task.state)) sendStatusUpdate(context, framework, status);
     completeTask(context, framework, task);
     return;
   }
   updateTask(context, framework, task, status);
-  tellUpdate(context, framework, status);
-  if (ending.unreachableTime === undefined) completeTask(context, framework, task);
-  else shelveTask(context, framework, task);
+  sendStatusUpdate(context, framework, status);
+  if (outcome.unreachableTime === undefined) completeTask(context, framework, task);
+  else moveToUnreachable(context, framework, task);
 }
 
 export function countRemoval(context: Context, cause: 'unhealthy' | RemovalCause): void {
@@ -180,6 +180,6 @@ export function countRemoval(context: Context, cause: 'unhealthy' | RemovalCause
   context.counters.add(`slave_removals/reason_${cause}`);
 }
 
-export function logRefusal(context: Context, agentId: string, reason: string): void {
+export function logRegistryRejection(context: Context, agentId: string, reason: string): void {
   context.outbox.log('error', 'registry refused a change of an agent', { agentId, reason });
 }

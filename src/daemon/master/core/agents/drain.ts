@@ -8,12 +8,12 @@
  */
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { AgentRecord } from '../model/agent.js';
-import { rescindAllOf } from '../offers/inverse-offer-book.js';
+import { rescindAgentOffers } from '../offers/inverse-offer-book.js';
 import type { Deactivation } from '../protocol.js';
 import type { Context } from '../step/context.js';
-import { agentTurn } from '../step/turns.js';
-import { tellAgent } from '../tell/agent.js';
-import { tell } from '../tell/tell.js';
+import { agentQueueKey } from '../step/turns.js';
+import { sendToAgent } from '../tell/agent.js';
+import { publishChange } from '../tell/tell.js';
 import { markGone } from './gone.js';
 
 /** Stops offering the agent, and starts draining it if `deactivation` includes a drain. */
@@ -25,9 +25,9 @@ export function deactivate(context: Context, agentId: string, deactivation: Deac
   agent.deactivatedSinceUnixMs = context.now.unixMs;
   agent.drainStartUnixMs = undefined;
   context.allocator.deactivateAgent(agentId);
-  rescindAllOf(context, agent);
+  rescindAgentOffers(context, agent);
   resumeDrain(context, agent);
-  tell(context, { type: 'agent-changed', agentId, reason: 'CHANGED' });
+  publishChange(context, { type: 'agent-changed', agentId, reason: 'CHANGED' });
 }
 
 /** Resumes offering the agent. A drained agent must re-register first, so that it accepts tasks again. */
@@ -39,8 +39,8 @@ export function reactivate(context: Context, agentId: string): void {
   agent.deactivation = undefined;
   agent.deactivatedSinceUnixMs = undefined;
   agent.drainStartUnixMs = undefined;
-  agent.awaitsReturn = wasDrained && tellAgent(context, agent, { ping: { connected: false } });
-  tell(context, { type: 'agent-changed', agentId, reason: 'CHANGED' });
+  agent.awaitsReturn = wasDrained && sendToAgent(context, agent, { ping: { connected: false } });
+  publishChange(context, { type: 'agent-changed', agentId, reason: 'CHANGED' });
   if (!agent.active) return;
   context.allocator.activateAgent(agentId);
   context.allocation.requestNow(context.now.monotonicMs, agentId);
@@ -59,12 +59,12 @@ export function resumeDrain(context: Context, agent: AgentRecord): void {
     context.outbox.log('warn', 'agent cannot drain: its tasks run on', { agentId: agent.id });
     return;
   }
-  if (tellAgent(context, agent, { drain_agent: { config: drain.config } }))
+  if (sendToAgent(context, agent, { drain_agent: { config: drain.config } }))
     agent.drainStartUnixMs ??= context.now.unixMs;
 }
 
 /** Completes the drains of agents that have become empty. Called at the end of each step. */
-export function settleDrains(context: Context): void {
+export function completeDrains(context: Context): void {
   const { maybeDrained, deactivatedAgents } = context.state;
   if (maybeDrained.size === 0) return;
   const agentIds = [...maybeDrained];
@@ -72,7 +72,7 @@ export function settleDrains(context: Context): void {
   for (const agentId of agentIds) {
     const drain = deactivatedAgents.get(agentId)?.drain;
     if (drain === undefined) continue;
-    if (context.turns.isBusy(agentTurn(agentId))) maybeDrained.add(agentId);
+    if (context.turns.isBusy(agentQueueKey(agentId))) maybeDrained.add(agentId);
     else if (drain.state === 'DRAINED') markGoneIfWanted(context, agentId, drain.config);
     else if (isEmpty(context, agentId)) markDrained(context, agentId);
   }
@@ -86,7 +86,7 @@ function isEmpty({ state }: Context, agentId: string): boolean {
 }
 
 function markDrained(context: Context, agentId: string): void {
-  context.turns.take(agentTurn(agentId), (done) => {
+  context.turns.take(agentQueueKey(agentId), (done) => {
     context.registry.propose({ mark_agent_drained: { agent_id: { value: agentId } } }, (result) => {
       const drain = context.state.deactivatedAgents.get(agentId)?.drain;
       if (result.ok && drain !== undefined) applyDrained(context, agentId, { ...drain, state: 'DRAINED' });
@@ -104,7 +104,7 @@ function applyDrained(context: Context, agentId: string, drain: mesos.DrainInfo)
   if (agent !== undefined) {
     agent.deactivation = deactivation;
     agent.deactivatedSinceUnixMs = context.now.unixMs;
-    tell(context, { type: 'agent-changed', agentId, reason: 'CHANGED' });
+    publishChange(context, { type: 'agent-changed', agentId, reason: 'CHANGED' });
   }
   context.state.maybeDrained.add(agentId);
 }

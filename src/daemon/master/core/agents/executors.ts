@@ -9,7 +9,7 @@ import type { ExecutorRecord } from '../model/holding.js';
 import type { TaskRecord } from '../model/task.js';
 import type { Context } from '../step/context.js';
 import { removeExecutor } from '../tasks/tasks.js';
-import { tellFramework } from '../tell/framework.js';
+import { sendToFramework } from '../tell/framework.js';
 
 /** Placeholder for an unknown wait status. */
 const UNKNOWN_STATUS = -1;
@@ -19,11 +19,11 @@ export function handleExecutorExited(context: Context, agent: AgentRecord, exite
   const { framework_id, executor_id, status } = exited;
   const framework = context.state.frameworks.get(framework_id.value);
   const executor = agent.holdings.get(framework_id.value)?.executors.get(executor_id.value);
-  if (framework !== undefined && executor !== undefined) endExecutor(context, framework, agent, executor, status);
+  if (framework !== undefined && executor !== undefined) removeExitedExecutor(context, framework, agent, executor, status);
 }
 
 /** Removes an exited executor and notifies its framework. `status` is a wait(2) status. */
-export function endExecutor(
+export function removeExitedExecutor(
   context: Context,
   framework: FrameworkRecord,
   agent: AgentRecord,
@@ -32,14 +32,14 @@ export function endExecutor(
 ): void {
   removeExecutor(context, framework, agent, executor);
   const { executor_id } = executor.info;
-  tellFramework(context, framework, { type: 'FAILURE', failure: { agent_id: agent.wireId, executor_id, status } });
+  sendToFramework(context, framework, { type: 'FAILURE', failure: { agent_id: agent.wireId, executor_id, status } });
 }
 
 /**
  * Removes an executor once its last task is terminal, on older agents that reject executor tasks and never report
  * executor exits.
  */
-export function endRefusedExecutor(
+export function removeRejectedExecutor(
   context: Context,
   framework: FrameworkRecord,
   agent: AgentRecord,
@@ -52,5 +52,5 @@ export function endRefusedExecutor(
   if (holding === undefined || executor === undefined) return;
   for (const task of holding.tasks.values())
     if (!task.isTerminal && task.message.executor_id?.value === executorId) return;
-  endExecutor(context, framework, agent, executor);
+  removeExitedExecutor(context, framework, agent, executor);
 }

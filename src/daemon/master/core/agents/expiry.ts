@@ -9,42 +9,42 @@ import type * as mesos from '../../../../wire/gen/mesos.js';
 import { MAX_OPERATIONS_PER_CHANGE } from '../limits.js';
 import { timeInfo } from '../read/v1.js';
 import type { Context } from '../step/context.js';
-import { agentTurn } from '../step/turns.js';
-import { tellLost } from '../tell/framework.js';
-import { tell } from '../tell/tell.js';
-import { countRemoval, logRefusal, rememberLost } from './departure.js';
+import { agentQueueKey } from '../step/turns.js';
+import { broadcastAgentFailure } from '../tell/framework.js';
+import { publishChange } from '../tell/tell.js';
+import { countRemoval, logRegistryRejection, recordUnreachableAgent } from './departure.js';
 
-const MOST_PERCENT = 50;
+const MAX_EARLY_EXPIRY_PERCENT = 50;
 /**
  * Required time since the last re-registration, in ms. While agents return more often, the missing ones may just be
  * queued.
  */
-const LULL_MS = 5_000;
+const QUIET_PERIOD_MS = 5_000;
 
 /**
  * Expires the missing agents early if most agents have returned, so that frameworks can replace their tasks as quickly
  * as after a broken link. If most agents are missing, or more than may be removed, the cause lies elsewhere and they
  * get the full timeout. `admitted` is the number of agents in the registry at the election.
  */
-export function expireFew(context: Context, admitted: number): void {
-  if (context.now.monotonicMs < context.state.lastReturnMs + LULL_MS) {
-    context.after(LULL_MS, () => expireFew(context, admitted));
+export function expireStragglers(context: Context, admitted: number): void {
+  if (context.now.monotonicMs < context.state.lastReturnMs + QUIET_PERIOD_MS) {
+    context.after(QUIET_PERIOD_MS, () => expireStragglers(context, admitted));
     return;
   }
   const percent = (missingAgents(context).length / admitted) * 100;
-  if (percent <= Math.min(MOST_PERCENT, context.config.recoveryAgentRemovalLimitPercent))
-    expireRecovered(context, admitted);
+  if (percent <= Math.min(MAX_EARLY_EXPIRY_PERCENT, context.config.recoveryAgentRemovalLimitPercent))
+    expireRecoveredAgents(context, admitted);
 }
 
 function missingAgents(context: Context): readonly string[] {
-  return [...context.state.recoveredAgents.keys()].filter((id) => !context.turns.isBusy(agentTurn(id)));
+  return [...context.state.recoveredAgents.keys()].filter((id) => !context.turns.isBusy(agentQueueKey(id)));
 }
 
 /**
  * Marks all missing agents as unreachable, or steps down if there are too many. `admitted` is the number of agents in
  * the registry at the election.
  */
-export function expireRecovered(context: Context, admitted: number): void {
+export function expireRecoveredAgents(context: Context, admitted: number): void {
   const missing = missingAgents(context);
   if (missing.length === 0) return;
   const { recoveryAgentRemovalLimitPercent: limit, agentRemovalRateLimit } = context.config;
@@ -75,13 +75,13 @@ function expired(context: Context, agentId: string, since: mesos.TimeInfo): void
   const info = present(recoveredAgents.get(agentId), 'an agent whose turn is taken stays where it is');
   recoveredAgents.delete(agentId);
   const unknown = { version: undefined, ip: undefined, registeredAtUnixMs: undefined, total: undefined };
-  rememberLost(context, agentId, since, { info, ...unknown });
+  recordUnreachableAgent(context, agentId, since, { info, ...unknown });
   context.counters.add('recovery_slave_removals');
   context.counters.add('slave_unreachable_scheduled');
   context.counters.add('slave_unreachable_completed');
   countRemoval(context, 'unhealthy');
-  tellLost(context, agentId);
-  tell(context, {
+  broadcastAgentFailure(context, agentId);
+  publishChange(context, {
     type: 'agent-changed',
     agentId,
     reason: 'UNREACHABLE',
@@ -92,10 +92,10 @@ function expired(context: Context, agentId: string, since: mesos.TimeInfo): void
 /** Marks the agents as unreachable, skipping those that have returned or have a registry change in progress. */
 function expireNow(context: Context, agentIds: readonly string[]): void {
   const { recoveredAgents } = context.state;
-  const ids = agentIds.filter((id) => recoveredAgents.has(id) && !context.turns.isBusy(agentTurn(id)));
+  const ids = agentIds.filter((id) => recoveredAgents.has(id) && !context.turns.isBusy(agentQueueKey(id)));
   if (ids.length === 0) return;
   const ends: (() => void)[] = [];
-  for (const id of ids) context.turns.take(agentTurn(id), (done) => ends.push(done));
+  for (const id of ids) context.turns.take(agentQueueKey(id), (done) => ends.push(done));
   const unreachable_time = timeInfo(context.now.unixMs);
   const operations: registry.Operation[] = ids.map((value) => ({
     mark_agent_unreachable: { agent_id: { value }, unreachable_time },
@@ -105,7 +105,7 @@ function expireNow(context: Context, agentIds: readonly string[]): void {
       const result = results[i];
       if (result?.ok === true) {
         expired(context, id, unreachable_time);
-      } else logRefusal(context, id, result?.message ?? '');
+      } else logRegistryRejection(context, id, result?.message ?? '');
     }
     for (const end of ends) end();
   });

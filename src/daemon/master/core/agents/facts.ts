@@ -7,12 +7,12 @@ import { validateResources } from '../../../../offers/resources/validation.js';
 import type { Caller } from '../../../../security/caller.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import type { AgentFacts } from '../model/agent.js';
+import type { AgentDetails } from '../model/agent.js';
 
 const DEFAULT_AGENT_PORT = 5051;
 
 /** The identity of a frame's sender, as established by its connection. */
-export interface Sender {
+export interface FrameSender {
   readonly remoteIp: string;
   readonly nodeId?: string | undefined;
   readonly caller: Caller;
@@ -22,7 +22,7 @@ export interface Sender {
  * Extracts the agent's details from a registration. `remoteIp`, the link's address, is used if the agent advertises
  * none.
  */
-export function factsOf(
+export function parseAgentDetails(
   message: Pick<
     link.Register,
     | 'agent_info'
@@ -41,12 +41,12 @@ export function factsOf(
   >,
   agentId: string,
   remoteIp: string,
-): AgentFacts | Rejection {
+): AgentDetails | Rejection {
   const { agent_info, version, capabilities, checkpointed_resources, full, instance, ip } = message;
   const configured = agent_info.resources ?? [];
   const checkpointed = checkpointed_resources ?? [];
-  const lent = message.oversubscribed_resources ?? [];
-  const invalid = validateResources(configured) ?? validateResources(checkpointed) ?? validateResources(lent);
+  const oversubscribed = message.oversubscribed_resources ?? [];
+  const invalid = validateResources(configured) ?? validateResources(checkpointed) ?? validateResources(oversubscribed);
   if (invalid !== undefined) return invalid;
   if (agent_info.hostname === '') return reject('invalid', 'the hostname is empty');
   const total = applyCheckpointed(Resources.of(configured), Resources.of(checkpointed));
@@ -62,7 +62,7 @@ export function factsOf(
     instance,
     capabilities: capabilities ?? [],
     // Dynamic reservations and volumes are part of the configured resources. Oversubscribed resources are added on top.
-    total: total.add(Resources.of(lent)),
+    total: total.add(Resources.of(oversubscribed)),
     full,
     tellsExecutorEnds: message.tells_executor_ends === true,
     resizesTasks: message.resizes_tasks === true,
@@ -72,7 +72,7 @@ export function factsOf(
 }
 
 /** Returns an error message if the agent lacks a required fault domain, or has one while the master has none. */
-export function domainComplaint(
+export function validateAgentDomain(
   agent: mesos.AgentInfo,
   masterDomain: mesos.DomainInfo | undefined,
   requireAgentDomain: boolean,

@@ -7,26 +7,26 @@ import { validateResources } from '../../../../offers/resources/validation.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { isTerminal } from '../../../../wire/task-state.js';
-import { endWhatWasDetached } from '../frameworks/removal.js';
+import { removeDetachedFrameworkIfDone } from '../frameworks/removal.js';
 import type { AgentRecord } from '../model/agent.js';
 import { handleOperationUpdate } from '../operations/book.js';
-import { settleTotal } from '../operations/totals.js';
+import { updateAgentTotal } from '../operations/totals.js';
 import type { MasterEvent } from '../protocol.js';
 import type { Context } from '../step/context.js';
 import type { Channel } from '../step/state.js';
-import { isLeftAlone } from '../tasks/left-alone.js';
-import { completeTask, forgetKill, updateTask } from '../tasks/tasks.js';
-import { tellAgent } from '../tell/agent.js';
-import { tellFramework, tellUpdate } from '../tell/framework.js';
+import { shouldAutoAcknowledge } from '../tasks/left-alone.js';
+import { completeTask, clearPendingKill, updateTask } from '../tasks/tasks.js';
+import { sendToAgent } from '../tell/agent.js';
+import { sendToFramework, sendStatusUpdate } from '../tell/framework.js';
 import { channelOf } from './channels.js';
 import { removeAgent } from './departure.js';
-import { endRefusedExecutor, handleExecutorExited } from './executors.js';
+import { removeRejectedExecutor, handleExecutorExited } from './executors.js';
 import { handleSignOfLife } from './liveness.js';
 import { handleRegister } from './registration.js';
 import { handleReregister } from './reregistration.js';
 import { handleTaskResized } from './resizes.js';
-import { settleRivals } from './rivals.js';
-import { settleFull } from './room.js';
+import { resolveDuplicateChecks } from './rivals.js';
+import { updateResourcePressure } from './room.js';
 
 type FrameEvent = Extract<MasterEvent, { kind: 'agent-frame' }>;
 
@@ -37,14 +37,14 @@ export function handleAgentFrame(context: Context, event: FrameEvent): void {
   const agent = channel.agentId === undefined ? undefined : context.state.agents.get(channel.agentId);
   if (frame.register !== undefined) handleRegister(context, channel, frame.register, event);
   else if (frame.reregister !== undefined) handleReregister(context, channel, frame.reregister, event);
-  else if (agent === undefined) askToReregister(context, channel, frame);
+  else if (agent === undefined) requestReregistration(context, channel, frame);
   else handleFrameOf(context, agent, frame);
 }
 
 function handleFrameOf(context: Context, agent: AgentRecord, frame: link.AgentFrame): void {
   if (frame.pong !== undefined) {
     handleSignOfLife(context, agent);
-    settleRivals(agent, true);
+    resolveDuplicateChecks(agent, true);
   } else if (frame.status_update !== undefined) handleStatusUpdate(context, agent, frame.status_update);
   else if (frame.executor_message !== undefined) handleExecutorMessage(context, agent, frame.executor_message);
   else if (frame.executor_exited !== undefined) handleExecutorExited(context, agent, frame.executor_exited);
@@ -57,7 +57,7 @@ function handleFrameOf(context: Context, agent: AgentRecord, frame: link.AgentFr
   }
 }
 
-function askToReregister(context: Context, channel: Channel, frame: link.AgentFrame): void {
+function requestReregistration(context: Context, channel: Channel, frame: link.AgentFrame): void {
   context.counters.add('dropped_messages');
   if (frame.status_update !== undefined) context.counters.add('invalid_status_updates');
   if (channel.registering || channel.toldToReregister) return;
@@ -73,32 +73,32 @@ function handleStatusUpdate(context: Context, agent: AgentRecord, update: link.S
   context.counters.add('messages_status_update');
   const { framework_id, latest_state } = update;
   const framework = context.state.frameworks.get(framework_id.value);
-  const status = completed(context, agent, update.status);
+  const status = withStatusDefaults(context, agent, update.status);
   if (framework === undefined) {
     context.counters.add('invalid_status_updates');
     // The agent missed that the framework is gone.
     if (context.state.tombstones.has(framework_id.value))
-      tellAgent(context, agent, { shutdown_framework: { framework_id } });
+      sendToAgent(context, agent, { shutdown_framework: { framework_id } });
     return;
   }
   const task = framework.tasks.get(status.task_id.value);
   if (task !== undefined && task.agentId !== agent.id) {
-    settleForeign(context, agent, update);
+    discardStaleUpdate(context, agent, update);
     return;
   }
-  tellUpdate(context, framework, status);
+  sendStatusUpdate(context, framework, status);
   if (task === undefined) {
     context.counters.add('invalid_status_updates');
     return;
   }
   context.counters.add(framework.connected ? 'valid_status_updates' : 'invalid_status_updates');
   updateTask(context, framework, task, status, latest_state);
-  const isOurs = isLeftAlone(context, framework, task, status);
+  const isOurs = shouldAutoAcknowledge(context, framework, task, status);
   if (isOurs) acknowledge(context, agent, update);
   if (!task.isTerminal) return;
-  forgetKill(agent, task);
-  endRefusedExecutor(context, framework, agent, task);
-  endWhatWasDetached(context, framework);
+  clearPendingKill(agent, task);
+  removeRejectedExecutor(context, framework, agent, task);
+  removeDetachedFrameworkIfDone(context, framework);
   const needsAcknowledgement = (status.uuid !== undefined && !isOurs) || !isTerminal(status.state);
   if (!needsAcknowledgement) completeTask(context, framework, task);
 }
@@ -106,7 +106,7 @@ function handleStatusUpdate(context: Context, agent: AgentRecord, update: link.S
 /** Acknowledges a status update on behalf of the scheduler. */
 function acknowledge(context: Context, agent: AgentRecord, { framework_id, status }: link.StatusUpdate): void {
   const { task_id, uuid } = status;
-  if (uuid !== undefined) tellAgent(context, agent, { acknowledge_update: { framework_id, task_id, uuid } });
+  if (uuid !== undefined) sendToAgent(context, agent, { acknowledge_update: { framework_id, task_id, uuid } });
 }
 
 type AllOfStatus = { [Member in keyof Required<mesos.TaskStatus>]: mesos.TaskStatus[Member] };
@@ -115,7 +115,7 @@ type AllOfStatus = { [Member in keyof Required<mesos.TaskStatus>]: mesos.TaskSta
  * Fills in the agent id and timestamp, which executors may omit. Fields are copied one by one (the type requires all of
  * them) because this runs for every update and a spread is ten times slower.
  */
-function completed(context: Context, agent: AgentRecord, status: mesos.TaskStatus): mesos.TaskStatus {
+function withStatusDefaults(context: Context, agent: AgentRecord, status: mesos.TaskStatus): mesos.TaskStatus {
   if (status.agent_id?.value === agent.id && status.timestamp !== undefined) return status;
   const all: AllOfStatus = {
     task_id: status.task_id,
@@ -142,7 +142,7 @@ function completed(context: Context, agent: AgentRecord, status: mesos.TaskStatu
  * Acknowledges an update without forwarding it. The task is now live on another agent, so the update would mislead the
  * scheduler.
  */
-function settleForeign(context: Context, agent: AgentRecord, update: link.StatusUpdate): void {
+function discardStaleUpdate(context: Context, agent: AgentRecord, update: link.StatusUpdate): void {
   context.counters.add('invalid_status_updates');
   acknowledge(context, agent, update);
 }
@@ -156,7 +156,7 @@ function handleExecutorMessage(context: Context, agent: AgentRecord, message: li
     return;
   }
   context.counters.add('valid_executor_to_framework_messages');
-  tellFramework(context, framework, { type: 'MESSAGE', message: { agent_id: { value: agent.id }, executor_id, data } });
+  sendToFramework(context, framework, { type: 'MESSAGE', message: { agent_id: { value: agent.id }, executor_id, data } });
 }
 
 function handleUpdateAgent(context: Context, agent: AgentRecord, update: link.UpdateAgent): void {
@@ -167,6 +167,6 @@ function handleUpdateAgent(context: Context, agent: AgentRecord, update: link.Up
     context.outbox.log('warn', 'agent update ignored', { agentId: agent.id, reason: invalid.message });
     return;
   }
-  settleTotal(context, agent, Resources.of(given));
-  settleFull(context, agent, update.full);
+  updateAgentTotal(context, agent, Resources.of(given));
+  updateResourcePressure(context, agent, update.full);
 }

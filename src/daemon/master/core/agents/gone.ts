@@ -6,17 +6,17 @@ import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { RegistryResult } from '../protocol.js';
 import { timeInfo } from '../read/v1.js';
 import type { Context } from '../step/context.js';
-import { agentTurn } from '../step/turns.js';
-import { GONE } from '../tasks/loss.js';
-import { tellLost } from '../tell/framework.js';
-import { tell } from '../tell/tell.js';
-import { departGone } from './departure.js';
-import { endShelved } from './lost-tasks.js';
+import { agentQueueKey } from '../step/turns.js';
+import { AGENT_GONE_LOSS } from '../tasks/loss.js';
+import { broadcastAgentFailure } from '../tell/framework.js';
+import { publishChange } from '../tell/tell.js';
+import { removeGoneAgent } from './departure.js';
+import { terminateUnreachableTasks } from './lost-tasks.js';
 
 /** Marks the agent as gone and passes the registry's result to `then`. */
 export function markGone(context: Context, agentId: string, then: (result: RegistryResult) => void): void {
   const { markingGone } = context.state;
-  context.turns.take(agentTurn(agentId), (done) => {
+  context.turns.take(agentQueueKey(agentId), (done) => {
     const gone_time = timeInfo(context.now.unixMs);
     markingGone.add(agentId);
     context.registry.propose({ mark_agent_gone: { agent_id: { value: agentId }, gone_time } }, (result) => {
@@ -35,13 +35,13 @@ function applyGone(context: Context, agentId: string, goneTime: mesos.TimeInfo):
   state.deactivatedAgents.delete(agentId);
   const agent = state.agents.get(agentId);
   if (agent !== undefined) {
-    departGone(context, agent);
+    removeGoneAgent(context, agent);
     return;
   }
   const { hostname } = state.recoveredAgents.get(agentId) ?? state.lostAgents.get(agentId)?.info ?? {};
-  if (state.recoveredAgents.delete(agentId)) tellLost(context, agentId);
+  if (state.recoveredAgents.delete(agentId)) broadcastAgentFailure(context, agentId);
   state.unreachableAgents.delete(agentId);
   state.lostAgents.delete(agentId);
-  endShelved(context, agentId, GONE);
-  tell(context, { type: 'agent-removed', agentId, reason: 'GONE', hostname });
+  terminateUnreachableTasks(context, agentId, AGENT_GONE_LOSS);
+  publishChange(context, { type: 'agent-removed', agentId, reason: 'GONE', hostname });
 }

@@ -7,14 +7,14 @@ import { PING_ROUNDS } from '../limits.js';
 import type { AgentRecord } from '../model/agent.js';
 import type { Context } from '../step/context.js';
 import { nextPeriodMs } from '../step/periodic.js';
-import { tellAgent } from '../tell/agent.js';
+import { sendToAgent } from '../tell/agent.js';
 import { markUnreachable } from './departure.js';
 
 /**
  * Starts pinging the agent at a random offset within the interval, so that agents that registered together are not
  * pinged together.
  */
-export function watchAgent(context: Context, agent: AgentRecord): void {
+export function startAgentPings(context: Context, agent: AgentRecord): void {
   const { agentPingTimeoutMs } = context.config;
   const nowMs = context.now.monotonicMs;
   const drawnMs = nowMs + Math.floor(context.random.next() * agentPingTimeoutMs);
@@ -28,8 +28,8 @@ function ping(context: Context, agent: AgentRecord, dueMs: number): void {
   agent.pingTimer = context.timers.arm(nextMs, () => ping(context, agent, nextMs));
   if (agent.awaitsPong) agent.missedPings++;
   agent.awaitsPong = true;
-  tellAgent(context, agent, { ping: { connected: true } });
-  if (agent.missedPings >= maxAgentPingTimeouts) giveUp(context, agent, 'the agent did not answer pings');
+  sendToAgent(context, agent, { ping: { connected: true } });
+  if (agent.missedPings >= maxAgentPingTimeouts) scheduleUnreachable(context, agent, 'the agent did not answer pings');
 }
 
 export function handleSignOfLife(context: Context, agent: AgentRecord): void {
@@ -46,11 +46,11 @@ export function awaitReregistration(context: Context, agent: AgentRecord): void 
   context.timers.cancel(agent.reregisterTimer);
   agent.reregisterTimer = context.after(context.config.agentReregisterTimeoutMs, () => {
     agent.reregisterTimer = undefined;
-    giveUp(context, agent, 'the agent did not re-register in time');
+    scheduleUnreachable(context, agent, 'the agent did not re-register in time');
   });
 }
 
-function giveUp(context: Context, agent: AgentRecord, why: string): void {
+function scheduleUnreachable(context: Context, agent: AgentRecord, why: string): void {
   if (agent.awaitsRemoval) return;
   agent.awaitsRemoval = true;
   context.counters.add('slave_unreachable_scheduled');

@@ -3,21 +3,21 @@
  * it returns only to be shut down. Only the master can report their outcome.
  */
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import { endWhatWasDetached } from '../frameworks/removal.js';
+import { removeDetachedFrameworkIfDone } from '../frameworks/removal.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { TaskRecord } from '../model/task.js';
 import type { Context } from '../step/context.js';
-import { type Loss, lossStatus } from '../tasks/loss.js';
-import { retireTask, unshelveTask } from '../tasks/tasks.js';
-import { tellUpdate } from '../tell/framework.js';
-import { livingFramework } from './admission.js';
+import { type TaskLoss, lossStatus } from '../tasks/loss.js';
+import { archiveTask, removeFromUnreachable } from '../tasks/tasks.js';
+import { sendStatusUpdate } from '../tell/framework.js';
+import { findLiveFramework } from './admission.js';
 import { reportedTask } from './report.js';
 
-export function endShelved(context: Context, agentId: string, loss: Loss): void {
+export function terminateUnreachableTasks(context: Context, agentId: string, loss: TaskLoss): void {
   for (const task of [...(context.state.shelved.get(agentId) ?? [])]) {
     const framework = context.state.frameworks.get(task.frameworkId);
     if (framework === undefined) continue;
-    unshelveTask(context, framework, task.id);
+    removeFromUnreachable(context, framework, task.id);
     end(context, framework, task, loss);
   }
 }
@@ -26,9 +26,9 @@ export function endShelved(context: Context, agentId: string, loss: Loss): void 
  * Terminates the tasks reported by an agent that is being shut down. No update is sent for tasks that are already
  * terminal.
  */
-export function endReported(context: Context, reported: readonly mesos.Task[], loss: Loss): void {
+export function terminateReportedTasks(context: Context, reported: readonly mesos.Task[], loss: TaskLoss): void {
   for (const message of reported) {
-    const framework = livingFramework(context, message.framework_id.value);
+    const framework = findLiveFramework(context, message.framework_id.value);
     const task = framework === undefined ? undefined : reportedTask(message);
     if (framework === undefined || task === undefined || framework.tasks.has(task.id)) continue;
     if (framework.completedTasks.find(task.id)?.agentId === task.agentId) continue;
@@ -36,13 +36,13 @@ export function endReported(context: Context, reported: readonly mesos.Task[], l
   }
 }
 
-function end(context: Context, framework: FrameworkRecord, task: TaskRecord, loss: Loss): void {
+function end(context: Context, framework: FrameworkRecord, task: TaskRecord, loss: TaskLoss): void {
   if (!task.isTerminal) {
     const status = lossStatus(context, framework, task, loss);
     task.setState(status.state, context.now.unixMs);
     task.recordStatus(status);
-    tellUpdate(context, framework, status);
+    sendStatusUpdate(context, framework, status);
   }
-  retireTask(context, framework, task);
-  endWhatWasDetached(context, framework);
+  archiveTask(context, framework, task);
+  removeDetachedFrameworkIfDone(context, framework);
 }

@@ -8,19 +8,19 @@ import type { AgentRecord } from '../model/agent.js';
 import { sameMessage } from '../model/equality.js';
 import { findMachineOf } from '../model/machine-id.js';
 import { machineName } from '../model/maintenance-plan.js';
-import { rescindAllOf } from '../offers/inverse-offer-book.js';
+import { rescindAgentOffers } from '../offers/inverse-offer-book.js';
 import type { Context } from '../step/context.js';
 import { shutDownAgent } from './channels.js';
 import { removeAgent } from './departure.js';
 
 /** Returns an error message if the machine is down for maintenance, in which case its agents cannot register. */
-export function downComplaint(context: Context, hostname: string, ip: string): string | undefined {
+export function validateMachineNotDown(context: Context, hostname: string, ip: string): string | undefined {
   const machine = findMachineOf(context.state.machines, hostname, ip);
   return machine?.mode === 'DOWN' ? `machine ${machineName(machine.id)} is down for maintenance` : undefined;
 }
 
 /** Applies the current maintenance schedule to the agent. Idempotent. */
-export function settleMachine(context: Context, agent: AgentRecord): void {
+export function applyMachineMode(context: Context, agent: AgentRecord): void {
   const before = agent.machine;
   agent.machine = findMachineOf(context.state.machines, agent.info.hostname, agent.ip);
   const { machine, unavailability } = agent;
@@ -30,7 +30,7 @@ export function settleMachine(context: Context, agent: AgentRecord): void {
   }
   if (sameMessage(before?.unavailability, unavailability)) return;
   // Outstanding offers carry an outdated unavailability.
-  rescindAllOf(context, agent);
+  rescindAgentOffers(context, agent);
   context.allocator.updateUnavailability(agent.id, unavailability);
   context.allocation.requestNow(context.now.monotonicMs, agent.id);
 }
@@ -38,7 +38,7 @@ export function settleMachine(context: Context, agent: AgentRecord): void {
 /** Shuts down and removes the agent. Its tasks are killed and reported as TASK_LOST. */
 function takeDown(context: Context, agent: AgentRecord, { id }: mesos.MachineInfo): void {
   context.allocator.deactivateAgent(agent.id);
-  rescindAllOf(context, agent);
+  rescindAgentOffers(context, agent);
   shutDownAgent(context, agent, `machine ${machineName(id)} is down for maintenance`);
   removeAgent(context, agent, 'machine-down');
 }

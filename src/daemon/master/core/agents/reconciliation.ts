@@ -4,16 +4,16 @@
  * their resources are accounted for. See docs/protocol.md#agent-re-registration.
  */
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
-import { endWhatWasDetached } from '../frameworks/removal.js';
+import { removeDetachedFrameworkIfDone } from '../frameworks/removal.js';
 import { MAX_TASKS_PER_RECONCILE } from '../limits.js';
 import type { AgentRecord } from '../model/agent.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { TaskRecord } from '../model/task.js';
 import type { Context } from '../step/context.js';
-import { addExecutor, addTask, resizeTask, retireTask, unshelveTask } from '../tasks/tasks.js';
-import { tellAgent } from '../tell/agent.js';
-import { adoptFrameworks, livingFramework } from './admission.js';
-import { endExecutor } from './executors.js';
+import { addExecutor, addTask, resizeTask, archiveTask, removeFromUnreachable } from '../tasks/tasks.js';
+import { sendToAgent } from '../tell/agent.js';
+import { adoptFrameworks, findLiveFramework } from './admission.js';
+import { removeExitedExecutor } from './executors.js';
 import { reportedExecutor, reportedTask } from './report.js';
 
 /**
@@ -24,8 +24,8 @@ export function reconcileAgent(context: Context, agent: AgentRecord, report: lin
   adoptFrameworks(context, report);
   const reported = new Set<string>();
   for (const { framework_id, task_id } of report.tasks ?? []) reported.add(key(framework_id.value, task_id.value));
-  askForMissing(context, agent, reported);
-  enterUnknown(context, agent, report, isNewest && agent.resizesTasks);
+  queryMissingTasks(context, agent, reported);
+  adoptUnknown(context, agent, report, isNewest && agent.resizesTasks);
   resendKills(context, agent, reported);
 }
 
@@ -33,44 +33,44 @@ function key(frameworkId: string, id: string): string {
   return `${frameworkId}\n${id}`;
 }
 
-function askForMissing(context: Context, agent: AgentRecord, reported: ReadonlySet<string>): void {
+function queryMissingTasks(context: Context, agent: AgentRecord, reported: ReadonlySet<string>): void {
   const missing: TaskRecord[] = [];
   for (const task of agent.tasks) if (!reported.has(key(task.frameworkId, task.id))) missing.push(task);
-  askForTasks(context, agent, missing);
+  queryTasks(context, agent, missing);
 }
 
 /**
  * Queries a returned agent about the unreachable tasks that it did not report, which either terminated or never reached
  * it. Its reply is forwarded to the scheduler, and the master moves the tasks to the completed history.
  */
-export function askForShelved(context: Context, agent: AgentRecord): void {
+export function queryUnreachableTasks(context: Context, agent: AgentRecord): void {
   const shelved = [...(context.state.shelved.get(agent.id) ?? [])];
   for (const task of shelved) {
     const framework = context.state.frameworks.get(task.frameworkId);
     if (framework === undefined) continue;
-    unshelveTask(context, framework, task.id);
-    retireTask(context, framework, task);
-    endWhatWasDetached(context, framework);
+    removeFromUnreachable(context, framework, task.id);
+    archiveTask(context, framework, task);
+    removeDetachedFrameworkIfDone(context, framework);
   }
-  askForTasks(context, agent, shelved);
+  queryTasks(context, agent, shelved);
 }
 
-function askForTasks(context: Context, agent: AgentRecord, asked: readonly TaskRecord[]): void {
+function queryTasks(context: Context, agent: AgentRecord, asked: readonly TaskRecord[]): void {
   const missing: link.ReconcileTasks_Task[] = asked.map(({ frameworkId, message: { framework_id, task_id } }) => {
     const partition_aware = context.state.frameworks.get(frameworkId)?.has('PARTITION_AWARE') ?? false;
     return { framework_id, task_id, partition_aware };
   });
   for (let from = 0; from < missing.length; from += MAX_TASKS_PER_RECONCILE)
-    tellAgent(context, agent, { reconcile_tasks: { tasks: missing.slice(from, from + MAX_TASKS_PER_RECONCILE) } });
+    sendToAgent(context, agent, { reconcile_tasks: { tasks: missing.slice(from, from + MAX_TASKS_PER_RECONCILE) } });
 }
 
 /**
- * Adds reported executors and tasks that the master does not know. With `tellsSizes`, also adopts the reported
+ * Adds reported executors and tasks that the master does not know. With `reportsSizes`, also adopts the reported
  * resources of known tasks.
  */
-function enterUnknown(context: Context, agent: AgentRecord, report: link.Reregister, tellsSizes: boolean): void {
+function adoptUnknown(context: Context, agent: AgentRecord, report: link.Reregister, reportsSizes: boolean): void {
   for (const info of report.executor_infos ?? []) {
-    const framework = livingFramework(context, info.framework_id?.value);
+    const framework = findLiveFramework(context, info.framework_id?.value);
     if (framework === undefined) continue;
     const executor = reportedExecutor(info, framework.id, agent.id);
     if (executor === undefined || agent.holdings.get(framework.id)?.executors.has(executor.id) === true) continue;
@@ -78,8 +78,8 @@ function enterUnknown(context: Context, agent: AgentRecord, report: link.Reregis
     addExecutor(context, framework, agent, executor);
   }
   for (const message of report.tasks ?? []) {
-    const framework = livingFramework(context, message.framework_id.value);
-    if (framework !== undefined) enterTask(context, agent, framework, message, tellsSizes);
+    const framework = findLiveFramework(context, message.framework_id.value);
+    if (framework !== undefined) adoptTask(context, agent, framework, message, reportsSizes);
   }
 }
 
@@ -87,25 +87,25 @@ function enterUnknown(context: Context, agent: AgentRecord, report: link.Reregis
  * Adds one reported task. A terminal task is skipped, because the agent retries its status update until it is
  * acknowledged.
  */
-function enterTask(
+function adoptTask(
   context: Context,
   agent: AgentRecord,
   framework: FrameworkRecord,
   message: Parameters<typeof reportedTask>[0],
-  tellsSizes: boolean,
+  reportsSizes: boolean,
 ): void {
   const task = reportedTask(message);
   if (task === undefined || task.isTerminal) return;
   const known = framework.tasks.get(task.id);
   if (known === undefined) {
-    unshelveTask(context, framework, task.id);
+    removeFromUnreachable(context, framework, task.id);
     context.allocator.addAllocated(framework.id, agent.id, task.resources);
     addTask(context, framework, agent, task);
   } else if (known.agentId !== agent.id) {
     const { framework_id, task_id } = message;
     context.outbox.log('error', 'reported task is live on another agent', { taskId: task.id, agentId: agent.id });
-    tellAgent(context, agent, { kill_task: { framework_id, task_id } });
-  } else if (tellsSizes) resizeTask(context, framework, known, task.resources);
+    sendToAgent(context, agent, { kill_task: { framework_id, task_id } });
+  } else if (reportsSizes) resizeTask(context, framework, known, task.resources);
 }
 
 /** Removes the executors that exited while the agent was disconnected. */
@@ -116,7 +116,7 @@ export function dropMissingExecutors(context: Context, agent: AgentRecord, repor
   for (const executor of agent.executors) {
     const framework = context.state.frameworks.get(executor.frameworkId);
     if (framework === undefined || reported.has(key(executor.frameworkId, executor.id))) continue;
-    endExecutor(context, framework, agent, executor);
+    removeExitedExecutor(context, framework, agent, executor);
   }
 }
 
@@ -125,6 +125,6 @@ function resendKills(context: Context, agent: AgentRecord, reported: ReadonlySet
     for (const [taskId, kill_policy] of kills) {
       if (!reported.has(key(frameworkId, taskId))) continue;
       const framework_id = { value: frameworkId };
-      tellAgent(context, agent, { kill_task: { framework_id, task_id: { value: taskId }, kill_policy } });
+      sendToAgent(context, agent, { kill_task: { framework_id, task_id: { value: taskId }, kill_policy } });
     }
 }

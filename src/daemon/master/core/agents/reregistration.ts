@@ -11,123 +11,123 @@
 import { isRejection } from '../../../../base/rejection.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as registry from '../../../../wire/gen/mesoctl-registry.js';
-import type { AgentFacts, AgentRecord } from '../model/agent.js';
+import type { AgentDetails, AgentRecord } from '../model/agent.js';
 import { sameMessage } from '../model/equality.js';
 import { rescindOffer } from '../offers/offer-book.js';
 import { reconcileOperations } from '../operations/book.js';
-import { settleTotal } from '../operations/totals.js';
+import { updateAgentTotal } from '../operations/totals.js';
 import type { Context } from '../step/context.js';
 import type { Channel } from '../step/state.js';
-import { agentTurn } from '../step/turns.js';
-import { GONE, type Loss, removed } from '../tasks/loss.js';
-import { presentStatus } from '../tasks/status.js';
-import { tellAgent } from '../tell/agent.js';
-import { tellUpdate } from '../tell/framework.js';
-import { agentComplaint } from '../validation/rights.js';
-import { enterAgent } from './admission.js';
-import { closeChannel, findChannel, moveAddress } from './channels.js';
+import { agentQueueKey } from '../step/turns.js';
+import { AGENT_GONE_LOSS, type TaskLoss, agentRemovedLoss } from '../tasks/loss.js';
+import { currentTaskStatus } from '../tasks/status.js';
+import { sendToAgent } from '../tell/agent.js';
+import { sendStatusUpdate } from '../tell/framework.js';
+import { authorizeAgent } from '../validation/rights.js';
+import { addAgentRecord } from './admission.js';
+import { closeChannel, findChannel, updateAddressIndex } from './channels.js';
 import { connectAgent, disconnectAgent } from './connection.js';
-import { logRefusal, removeAgent } from './departure.js';
-import { domainComplaint, factsOf, type Sender } from './facts.js';
-import { endReported, endShelved } from './lost-tasks.js';
-import { downComplaint } from './machine-mode.js';
-import { askForShelved, dropMissingExecutors, reconcileAgent } from './reconciliation.js';
-import { acknowledge, shutDown } from './registration.js';
-import { askRival } from './rivals.js';
+import { logRegistryRejection, removeAgent } from './departure.js';
+import { validateAgentDomain, parseAgentDetails, type FrameSender } from './facts.js';
+import { terminateReportedTasks, terminateUnreachableTasks } from './lost-tasks.js';
+import { validateMachineNotDown } from './machine-mode.js';
+import { queryUnreachableTasks, dropMissingExecutors, reconcileAgent } from './reconciliation.js';
+import { sendRegistered, sendShutdown } from './registration.js';
+import { probeExistingAgent } from './rivals.js';
 
-const OF_ANOTHER_NODE =
+const OWNER_MISMATCH =
   'was registered with another certificate: give this machine a work directory of its own, or join it again with a token of `mesoctl token create --join agent --replace AGENT`';
 
-interface Return {
+interface Reregistration {
   readonly channel: Channel;
   readonly message: link.Reregister;
   readonly agentId: string;
-  readonly facts: AgentFacts;
+  readonly facts: AgentDetails;
 }
 
-export function handleReregister(context: Context, channel: Channel, message: link.Reregister, sender: Sender): void {
+export function handleReregister(context: Context, channel: Channel, message: link.Reregister, sender: FrameSender): void {
   context.counters.add('messages_reregister_slave');
   const agentId = message.agent_info.id?.value ?? '';
   if (channel.registering) return;
   if (agentId === '') {
-    shutDown(context, channel, 'an agent re-registers with its id');
+    sendShutdown(context, channel, 'an agent re-registers with its id');
     return;
   }
-  const facts = factsOf(message, agentId, sender.remoteIp);
+  const facts = parseAgentDetails(message, agentId, sender.remoteIp);
   const { config, masterInfo } = context;
-  const complaint = isRejection(facts)
+  const error = isRejection(facts)
     ? facts.message
-    : (domainComplaint(facts.info, masterInfo.domain, config.requireAgentDomain) ??
-      agentComplaint(context.approver, sender.caller, facts.info));
-  if (isRejection(facts) || complaint !== undefined) {
+    : (validateAgentDomain(facts.info, masterInfo.domain, config.requireAgentDomain) ??
+      authorizeAgent(context.approver, sender.caller, facts.info));
+  if (isRejection(facts) || error !== undefined) {
     // The agent may be running tasks, so reject it without shutting it down.
-    const reason = complaint ?? 'the registration is invalid';
+    const reason = error ?? 'the registration is invalid';
     context.outbox.log('warn', 're-registration ignored', { agentId, reason });
-    turnAway(context, channel, reason);
+    rejectAgent(context, channel, reason);
     return;
   }
-  if (!context.mayBe(sender.nodeId, agentId)) {
-    context.outbox.log('error', 'agent turned away', { agentId, nodeId: sender.nodeId, reason: OF_ANOTHER_NODE });
-    turnAway(context, channel, `agent ${agentId} ${OF_ANOTHER_NODE}`);
+  if (!context.mayUseAgentId(sender.nodeId, agentId)) {
+    context.outbox.log('error', 'agent turned away', { agentId, nodeId: sender.nodeId, reason: OWNER_MISMATCH });
+    rejectAgent(context, channel, `agent ${agentId} ${OWNER_MISMATCH}`);
     return;
   }
-  if (context.turns.isFull(agentTurn(agentId))) return;
+  if (context.turns.isFull(agentQueueKey(agentId))) return;
   channel.registering = true;
   const returning = { channel, message, agentId, facts };
-  const rival = findRival(context, returning);
-  if (rival === undefined) takeTurn(context, returning);
-  else askRival(context, rival, (isThere) => decide(context, returning, rival, isThere));
+  const existing = findDuplicate(context, returning);
+  if (existing === undefined) enqueueReregistration(context, returning);
+  else probeExistingAgent(context, existing, (isAlive) => decide(context, returning, existing, isAlive));
 }
 
 /**
  * Returns the agent record if a different process is connected with this id. Without an instance id, the process is
  * assumed to be the same.
  */
-function findRival(context: Context, { agentId, channel, facts }: Return): AgentRecord | undefined {
+function findDuplicate(context: Context, { agentId, channel, facts }: Reregistration): AgentRecord | undefined {
   const known = context.state.agents.get(agentId);
   if (known?.link === undefined || known.link === channel.link) return undefined;
-  const areTold = known.instance !== undefined && facts.instance !== undefined;
-  return areTold && known.instance !== facts.instance ? known : undefined;
+  const haveInstanceIds = known.instance !== undefined && facts.instance !== undefined;
+  return haveInstanceIds && known.instance !== facts.instance ? known : undefined;
 }
 
-function decide(context: Context, returning: Return, rival: AgentRecord, isThere: boolean): void {
+function decide(context: Context, returning: Reregistration, existing: AgentRecord, isAlive: boolean): void {
   const { agentId, channel } = returning;
   // The newcomer disconnected while the registered process was being pinged.
   if (findChannel(context, channel.link) !== channel) return;
-  if (isThere) {
+  if (isAlive) {
     channel.registering = false;
-    const where = rival.address === undefined ? '' : ` at ${rival.address}`;
-    const reason = `another process is agent ${agentId} (${rival.info.hostname}) already, and answers${where}`;
+    const where = existing.address === undefined ? '' : ` at ${existing.address}`;
+    const reason = `another process is agent ${agentId} (${existing.info.hostname}) already, and answers${where}`;
     context.outbox.log('error', 'agent turned away', { agentId, reason });
-    turnAway(context, channel, reason, true);
+    rejectAgent(context, channel, reason, true);
     return;
   }
   // Disconnecting rescinds the offers, which carry the old address.
-  if (rival.link !== undefined) {
-    closeChannel(context, rival.link);
-    disconnectAgent(context, rival);
+  if (existing.link !== undefined) {
+    closeChannel(context, existing.link);
+    disconnectAgent(context, existing);
   }
-  takeTurn(context, returning);
+  enqueueReregistration(context, returning);
 }
 
-function turnAway(context: Context, channel: Channel, message: string, is_duplicate = false): void {
+function rejectAgent(context: Context, channel: Channel, message: string, is_duplicate = false): void {
   context.outbox.agentMessage(channel.link, { turned_away: { message, is_duplicate } });
 }
 
-function takeTurn(context: Context, returning: Return): void {
-  context.turns.take(agentTurn(returning.agentId), (done) => returnInTurn(context, returning, done));
+function enqueueReregistration(context: Context, returning: Reregistration): void {
+  context.turns.take(agentQueueKey(returning.agentId), (done) => processReregistration(context, returning, done));
 }
 
-function returnInTurn(context: Context, returning: Return, done: () => void): void {
+function processReregistration(context: Context, returning: Reregistration, done: () => void): void {
   const { agentId, facts, channel } = returning;
   const known = context.state.agents.get(agentId);
   const loss = lossOf(context, agentId, facts);
   if (loss !== undefined) {
     channel.registering = false;
-    shutDown(context, channel, loss.message);
+    sendShutdown(context, channel, loss.message);
     if (known !== undefined) removeAgent(context, known, 'machine-down');
-    endShelved(context, agentId, loss);
-    endReported(context, returning.message.tasks ?? [], loss);
+    terminateUnreachableTasks(context, agentId, loss);
+    terminateReportedTasks(context, returning.message.tasks ?? [], loss);
     done();
     return;
   }
@@ -141,7 +141,7 @@ function returnInTurn(context: Context, returning: Return, done: () => void): vo
     if (result.ok) finish(context, returning, known);
     else {
       channel.registering = false;
-      logRefusal(context, agentId, result.message);
+      logRegistryRejection(context, agentId, result.message);
     }
     done();
   });
@@ -151,10 +151,10 @@ function returnInTurn(context: Context, returning: Return, done: () => void): vo
  * Returns the outcome for the agent's tasks if it must shut down (gone, or machine down). A changed address or hostname
  * is allowed.
  */
-function lossOf(context: Context, agentId: string, { info, ip }: AgentFacts): Loss | undefined {
-  if (context.state.goneAgents.has(agentId)) return GONE;
-  const down = downComplaint(context, info.hostname, ip);
-  return down === undefined ? undefined : removed(down);
+function lossOf(context: Context, agentId: string, { info, ip }: AgentDetails): TaskLoss | undefined {
+  if (context.state.goneAgents.has(agentId)) return AGENT_GONE_LOSS;
+  const down = validateMachineNotDown(context, info.hostname, ip);
+  return down === undefined ? undefined : agentRemovedLoss(down);
 }
 
 /** Returns the registry operation that the re-registration needs, or undefined if the registry is up to date. */
@@ -162,76 +162,76 @@ function operationFor(
   context: Context,
   known: AgentRecord | undefined,
   agentId: string,
-  { info }: AgentFacts,
+  { info }: AgentDetails,
 ): registry.Operation | undefined {
   const admitted = known?.info ?? context.state.recoveredAgents.get(agentId);
   if (admitted === undefined) return { mark_agent_reachable: { agent_info: info } };
   return sameMessage(admitted, info) ? undefined : { update_agent: { agent_info: info } };
 }
 
-function finish(context: Context, returning: Return, known: AgentRecord | undefined): void {
+function finish(context: Context, returning: Reregistration, known: AgentRecord | undefined): void {
   const { agentId, facts } = returning;
   context.counters.add('slave_reregistrations');
   context.outbox.log('info', 'agent re-registered', { agentId, hostname: facts.info.hostname, ip: facts.ip });
   if (known === undefined) readmit(context, returning);
-  else meetAgain(context, returning, known);
+  else reconnectKnownAgent(context, returning, known);
 }
 
 /** Rebuilds the state of a recovered, unreachable or unknown agent from its report. */
-function readmit(context: Context, { agentId, facts, message, channel }: Return): void {
+function readmit(context: Context, { agentId, facts, message, channel }: Reregistration): void {
   const wasRecovered = context.state.recoveredAgents.has(agentId);
-  const { agent, tasks, superseded } = enterAgent(context, agentId, facts, message);
+  const { agent, tasks, superseded } = addAgentRecord(context, agentId, facts, message);
   agent.reregisteredAtUnixMs = context.now.unixMs;
-  acknowledge(context, channel, agentId, true);
+  sendRegistered(context, channel, agentId, true);
   connectAgent(context, agent, channel, 'REREGISTERED');
-  for (const kill_task of superseded) tellAgent(context, agent, { kill_task });
-  askForShelved(context, agent);
-  greetFrameworks(context, agent, message);
+  for (const kill_task of superseded) sendToAgent(context, agent, { kill_task });
+  queryUnreachableTasks(context, agent);
+  syncFrameworks(context, agent, message);
   if (wasRecovered) return;
   for (const task of tasks) {
     const framework = context.state.frameworks.get(task.frameworkId);
     if (framework === undefined || task.isTerminal) continue;
-    tellUpdate(context, framework, presentStatus(context, task, 'REASON_AGENT_REREGISTERED'));
+    sendStatusUpdate(context, framework, currentTaskStatus(context, task, 'REASON_AGENT_REREGISTERED'));
   }
 }
 
 /** Reconnects a registered agent that lost its link or restarted during this term. */
-function meetAgain(context: Context, { facts, message, channel }: Return, agent: AgentRecord): void {
+function reconnectKnownAgent(context: Context, { facts, message, channel }: Reregistration, agent: AgentRecord): void {
   // A duplicate was sent before the agent received our response, so it may predate commands sent since.
   const isRepeated = agent.link === channel.link;
   const changed = !sameMessage(agent.info, facts.info) || !sameMessage(agent.capabilities, facts.capabilities);
   // Outstanding offers carry the old address.
   if (agent.ip !== facts.ip || agent.info.hostname !== facts.info.hostname)
     for (const offer of agent.offers.values()) rescindOffer(context, offer);
-  moveAddress(context, agent, facts.address);
+  updateAddressIndex(context, agent, facts.address);
   agent.update({ ...facts, total: agent.total });
   agent.reregisteredAtUnixMs = context.now.unixMs;
   if (changed) {
     const { info, capabilitySet: capabilities } = agent;
     context.allocator.updateAgent(agent.id, { info, capabilities });
   }
-  acknowledge(context, channel, agent.id, true);
+  sendRegistered(context, channel, agent.id, true);
   connectAgent(context, agent, channel, 'REREGISTERED');
   if (!isRepeated) {
     reconcileOperations(context, agent, message.operations ?? []);
-    settleTotal(context, agent, facts.total);
+    updateAgentTotal(context, agent, facts.total);
   }
   reconcileAgent(context, agent, message, !isRepeated);
   if (!isRepeated) dropMissingExecutors(context, agent, message);
-  greetFrameworks(context, agent, message);
+  syncFrameworks(context, agent, message);
 }
 
 /**
  * Shuts down the removed frameworks that the agent reports, and sends the current FrameworkInfo of the others if it
  * differs. Sending an unchanged one would cause a needless disk write and duplicate status updates.
  */
-function greetFrameworks(context: Context, agent: AgentRecord, { frameworks }: link.Reregister): void {
+function syncFrameworks(context: Context, agent: AgentRecord, { frameworks }: link.Reregister): void {
   for (const info of frameworks ?? []) {
     const { id } = info;
     if (id === undefined) continue;
     const framework = context.state.frameworks.get(id.value);
-    if (context.state.tombstones.has(id.value)) tellAgent(context, agent, { shutdown_framework: { framework_id: id } });
+    if (context.state.tombstones.has(id.value)) sendToAgent(context, agent, { shutdown_framework: { framework_id: id } });
     else if (framework?.connected === true && !sameMessage(framework.info, info))
-      tellAgent(context, agent, { update_framework: { framework_info: framework.info } });
+      sendToAgent(context, agent, { update_framework: { framework_info: framework.info } });
   }
 }

@@ -9,7 +9,7 @@ import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type { AgentRecord, PendingResize } from '../model/agent.js';
 import { operationKey } from '../model/operation.js';
 import type { TaskRecord } from '../model/task.js';
-import { amountsOf, taskPicture } from '../read/extension.js';
+import { amountsOf, toApiTask } from '../read/extension.js';
 import type { Context } from '../step/context.js';
 import { resizeTask } from '../tasks/tasks.js';
 import { reportedResources } from './report.js';
@@ -19,41 +19,41 @@ export function isBeingResized({ resizes }: AgentRecord, task: TaskRecord): bool
   return [...resizes.values()].some((pending) => pending.task === task && pending.trial === undefined);
 }
 
-function settleSize(
+function applyReportedSize(
   context: Context,
   agent: AgentRecord,
   { framework_id, resources = [], task_id }: link.TaskResized,
 ): void {
   const framework = context.state.frameworks.get(framework_id.value);
   const task = framework?.tasks.get(task_id.value);
-  const told = reportedResources(resources);
-  if (framework === undefined || task?.agentId !== agent.id || task.isTerminal || told?.isEmpty !== false) return;
+  const reported = reportedResources(resources);
+  if (framework === undefined || task?.agentId !== agent.id || task.isTerminal || reported?.isEmpty !== false) return;
   // This response predates another pending resize, whose response will carry the final size.
   if (isBeingResized(agent, task)) return;
-  resizeTask(context, framework, task, told);
+  resizeTask(context, framework, task, reported);
 }
 
 export function handleTaskResized(context: Context, agent: AgentRecord, resized: link.TaskResized): void {
   const key = operationKey(resized.uuid);
   const pending = agent.resizes.get(key);
   agent.resizes.delete(key);
-  settleSize(context, agent, resized);
+  applyReportedSize(context, agent, resized);
   if (pending === undefined) return;
   const { requestId, task } = pending;
-  if (resized.failure === undefined) context.outbox.respondExtension(requestId, resizeAnswer(pending, pending.trial));
+  if (resized.failure === undefined) context.outbox.respondExtension(requestId, resizeResponse(pending, pending.trial));
   else context.outbox.refuse(requestId, 409, reject('conflict', `task '${task.id}': ${resized.failure}`));
 }
 
-export function resizeAnswer(
+export function resizeResponse(
   { before, task }: Pick<PendingResize, 'before' | 'task'>,
   after = task.resources,
 ): api.Response {
-  const resize_task = { task: taskPicture(task), before: amountsOf(before), after: amountsOf(after) };
+  const resize_task = { task: toApiTask(task), before: amountsOf(before), after: amountsOf(after) };
   return { type: 'RESIZE_TASK', resize_task };
 }
 
 /** Fails pending resizes whose link has closed with 504. The agent reports the resulting size when it re-registers. */
-export function endLostResizes({ outbox }: Context, agent: AgentRecord): void {
+export function failLostResizes({ outbox }: Context, agent: AgentRecord): void {
   for (const [key, { link: asked, requestId, task }] of agent.resizes) {
     if (asked === agent.link) continue;
     agent.resizes.delete(key);

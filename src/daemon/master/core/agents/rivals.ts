@@ -5,21 +5,21 @@
  */
 import type { AgentRecord } from '../model/agent.js';
 import type { Context } from '../step/context.js';
-import { tellAgent } from '../tell/agent.js';
+import { sendToAgent } from '../tell/agent.js';
 
 /** Pings the agent and calls `then` once: with true on a pong, with false on a timeout or disconnection. */
-export function askRival(context: Context, agent: AgentRecord, then: (isThere: boolean) => void): void {
-  const settle = (isThere: boolean) => {
+export function probeExistingAgent(context: Context, agent: AgentRecord, then: (isAlive: boolean) => void): void {
+  const settle = (isAlive: boolean) => {
     agent.rivals.delete(settle);
     context.timers.cancel(timer);
-    then(isThere);
+    then(isAlive);
   };
   const timer = context.after(context.config.agentPingTimeoutMs, () => settle(false));
   agent.rivals.add(settle);
-  tellAgent(context, agent, { ping: { connected: true } });
+  sendToAgent(context, agent, { ping: { connected: true } });
 }
 
 /** Completes the pending duplicate-id checks after the agent has answered a ping or disconnected. */
-export function settleRivals(agent: AgentRecord, isThere: boolean): void {
-  for (const settle of [...agent.rivals]) settle(isThere);
+export function resolveDuplicateChecks(agent: AgentRecord, isAlive: boolean): void {
+  for (const settle of [...agent.rivals]) settle(isAlive);
 }

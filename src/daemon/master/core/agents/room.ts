@@ -6,9 +6,9 @@
 import type { AgentRecord } from '../model/agent.js';
 import { rescindOffer } from '../offers/offer-book.js';
 import type { Context } from '../step/context.js';
-import { tell } from '../tell/tell.js';
+import { publishChange } from '../tell/tell.js';
 
-export function settleFull(context: Context, agent: AgentRecord, full: string | undefined): void {
+export function updateResourcePressure(context: Context, agent: AgentRecord, full: string | undefined): void {
   if (agent.full === full) return;
   const wasActive = agent.active;
   agent.setFull(full);
@@ -22,5 +22,5 @@ export function settleFull(context: Context, agent: AgentRecord, full: string | 
     context.allocator.activateAgent(agent.id);
     context.allocation.requestNow(context.now.monotonicMs, agent.id);
   }
-  tell(context, { type: 'agent-changed', agentId: agent.id, reason: 'CHANGED' });
+  publishChange(context, { type: 'agent-changed', agentId: agent.id, reason: 'CHANGED' });
 }

@@ -5,14 +5,14 @@
 import { assert } from '../../../../base/assert.js';
 import type { AllocatorFramework } from '../../../../offers/allocator/allocator.js';
 import { HEARTBEAT_INTERVAL_MS } from '../limits.js';
-import { type FrameworkFacts, FrameworkRecord, type SchedulerStream } from '../model/framework.js';
+import { type FrameworkSettings, FrameworkRecord, type SchedulerStream } from '../model/framework.js';
 import { discardInverseOffer } from '../offers/inverse-offer-book.js';
 import { discardOffer, rescindOffer } from '../offers/offer-book.js';
 import type { Context } from '../step/context.js';
 import { nextPeriodMs } from '../step/periodic.js';
-import { tellAgent } from '../tell/agent.js';
-import { tellFramework } from '../tell/framework.js';
-import { tell } from '../tell/tell.js';
+import { sendToAgent } from '../tell/agent.js';
+import { sendToFramework } from '../tell/framework.js';
+import { publishChange } from '../tell/tell.js';
 
 export const FAILED_OVER = 'Framework failed over';
 
@@ -22,28 +22,28 @@ function allocatorFramework(framework: FrameworkRecord): AllocatorFramework {
 }
 
 /** Adds a framework without a connected scheduler, known from the registry or from an agent's report. */
-export function addRecoveredFramework(context: Context, facts: FrameworkFacts, id: string): FrameworkRecord {
-  const framework = addRecord(context, facts, id);
+export function addRecoveredFramework(context: Context, settings: FrameworkSettings, id: string): FrameworkRecord {
+  const framework = addRecord(context, settings, id);
   framework.recovered = true;
   framework.calls.hasEarlier = true;
   context.allocator.addFramework(allocatorFramework(framework), new Map());
-  tell(context, { type: 'framework-added', framework, reason: 'RECOVERED' });
+  publishChange(context, { type: 'framework-added', framework, reason: 'RECOVERED' });
   return framework;
 }
 
 /** Adds a framework that subscribes for the first time. */
-export function addFramework(context: Context, facts: FrameworkFacts, id: string, stream: SchedulerStream): void {
-  const framework = addRecord(context, facts, id);
+export function addFramework(context: Context, settings: FrameworkSettings, id: string, stream: SchedulerStream): void {
+  const framework = addRecord(context, settings, id);
   attach(context, framework, stream);
   context.allocator.addFramework(allocatorFramework(framework), new Map());
-  greet(context, framework);
-  tell(context, { type: 'framework-added', framework, reason: 'SUBSCRIBED' });
+  sendSubscribed(context, framework);
+  publishChange(context, { type: 'framework-added', framework, reason: 'SUBSCRIBED' });
   context.allocation.requestNow(context.now.monotonicMs, 'all');
 }
 
-function addRecord(context: Context, facts: FrameworkFacts, id: string): FrameworkRecord {
+function addRecord(context: Context, settings: FrameworkSettings, id: string): FrameworkRecord {
   assert(!context.state.frameworks.has(id), 'a framework id is used once');
-  const framework = new FrameworkRecord(id, facts, context.now.unixMs, context.config.maxCompletedTasksPerFramework);
+  const framework = new FrameworkRecord(id, settings, context.now.unixMs, context.config.maxCompletedTasksPerFramework);
   context.state.frameworks.set(id, framework);
   return framework;
 }
@@ -56,15 +56,15 @@ function addRecord(context: Context, facts: FrameworkFacts, id: string): Framewo
 export function reconnectFramework(
   context: Context,
   framework: FrameworkRecord,
-  facts: FrameworkFacts,
+  settings: FrameworkSettings,
   stream: SchedulerStream,
 ): void {
   const isSameDriver = stream.pid !== undefined && stream.pid === framework.pid;
   const takeBack = isSameDriver ? rescindOffer : discardOffer;
   for (const offer of framework.offers.values()) takeBack(context, offer, { outcome: 'RETURNED' });
   for (const offer of framework.inverseOffers.values()) discardInverseOffer(context, offer);
-  if (!isSameDriver) tellFramework(context, framework, { type: 'ERROR', error: { message: FAILED_OVER } });
-  if (framework.stream !== undefined) cutStream(context, framework, framework.stream);
+  if (!isSameDriver) sendToFramework(context, framework, { type: 'ERROR', error: { message: FAILED_OVER } });
+  if (framework.stream !== undefined) closeOldStream(context, framework, framework.stream);
   context.timers.cancel(framework.failoverTimer);
   framework.failoverTimer = undefined;
   framework.removalAtUnixMs = undefined;
@@ -73,11 +73,11 @@ export function reconnectFramework(
   framework.reregisteredAtUnixMs = context.now.unixMs;
   attach(context, framework, stream);
   const before = framework.scope;
-  applyFacts(context, framework, facts);
+  applySettings(context, framework, settings);
   context.allocator.setBackPressure(framework.id, false);
   context.allocator.activateFramework(framework.id);
-  greet(context, framework);
-  tell(context, { type: 'framework-updated', framework, before, reason: 'RESUBSCRIBED' });
+  sendSubscribed(context, framework);
+  publishChange(context, { type: 'framework-updated', framework, before, reason: 'RESUBSCRIBED' });
   context.jobs.add(broadcast(context, framework));
   context.allocation.requestNow(context.now.monotonicMs, 'all');
 }
@@ -89,15 +89,15 @@ function attach(context: Context, framework: FrameworkRecord, stream: SchedulerS
   context.state.frameworksByStream.set(stream.connectionId, framework);
 }
 
-function cutStream(context: Context, framework: FrameworkRecord, stream: SchedulerStream): void {
+function closeOldStream(context: Context, framework: FrameworkRecord, stream: SchedulerStream): void {
   context.outbox.closeStream(stream.connectionId);
-  detach(context, framework);
+  detachStream(context, framework);
   // Deactivation clears the filters, so the new scheduler does not inherit those of its predecessor.
   context.allocator.deactivateFramework(framework.id);
 }
 
 /** Detaches the framework from its stream. The caller decides what happens to the framework next. */
-export function detach(context: Context, framework: FrameworkRecord): void {
+export function detachStream(context: Context, framework: FrameworkRecord): void {
   if (framework.stream === undefined) return;
   context.state.frameworksByStream.delete(framework.stream.connectionId);
   framework.stream = undefined;
@@ -106,8 +106,8 @@ export function detach(context: Context, framework: FrameworkRecord): void {
   framework.heartbeatTimer = undefined;
 }
 
-function greet(context: Context, framework: FrameworkRecord): void {
-  tellFramework(context, framework, {
+function sendSubscribed(context: Context, framework: FrameworkRecord): void {
+  sendToFramework(context, framework, {
     type: 'SUBSCRIBED',
     subscribed: {
       framework_id: { value: framework.id },
@@ -120,27 +120,27 @@ function greet(context: Context, framework: FrameworkRecord): void {
 }
 
 function heartbeat(context: Context, framework: FrameworkRecord, dueMs: number): void {
-  tellFramework(context, framework, { type: 'HEARTBEAT' });
+  sendToFramework(context, framework, { type: 'HEARTBEAT' });
   const nextMs = nextPeriodMs(dueMs, HEARTBEAT_INTERVAL_MS, context.now.monotonicMs);
   framework.heartbeatTimer = context.timers.arm(nextMs, () => heartbeat(context, framework, nextMs));
 }
 
 /** Applies UPDATE_FRAMEWORK and notifies the agents. The stream is unaffected. */
-export function updateFramework(context: Context, framework: FrameworkRecord, facts: FrameworkFacts): void {
+export function updateFramework(context: Context, framework: FrameworkRecord, settings: FrameworkSettings): void {
   const before = framework.scope;
-  applyFacts(context, framework, facts);
-  tell(context, { type: 'framework-updated', framework, before, reason: 'CHANGED' });
+  applySettings(context, framework, settings);
+  publishChange(context, { type: 'framework-updated', framework, before, reason: 'CHANGED' });
   context.jobs.add(broadcast(context, framework));
   context.allocation.requestNow(context.now.monotonicMs, 'all');
 }
 
-function applyFacts(context: Context, framework: FrameworkRecord, facts: FrameworkFacts): void {
+function applySettings(context: Context, framework: FrameworkRecord, settings: FrameworkSettings): void {
   const wasSuppressed = framework.suppressedRoles;
-  framework.update(facts);
+  framework.update(settings);
   const roles = new Set(framework.roles);
   for (const offer of framework.offers.values()) if (!roles.has(offer.role)) rescindOffer(context, offer);
   context.allocator.updateFramework(allocatorFramework(framework));
-  const revived = framework.roles.filter((role) => wasSuppressed.has(role) && !facts.suppressedRoles.has(role));
+  const revived = framework.roles.filter((role) => wasSuppressed.has(role) && !settings.suppressedRoles.has(role));
   if (revived.length > 0) context.allocator.reviveRoles(framework.id, revived);
 }
 
@@ -152,7 +152,7 @@ function* broadcast(context: Context, framework: FrameworkRecord): Generator<voi
   for (const agentId of framework.holdings.keys()) {
     const agent = context.state.agents.get(agentId);
     if (agent !== undefined && !framework.removing)
-      tellAgent(context, agent, { update_framework: { framework_info: framework.info } });
+      sendToAgent(context, agent, { update_framework: { framework_info: framework.info } });
     yield;
   }
 }
@@ -162,7 +162,7 @@ function* broadcast(context: Context, framework: FrameworkRecord): Generator<voi
  * timer.
  */
 export function disconnectFramework(context: Context, framework: FrameworkRecord): void {
-  detach(context, framework);
+  detachStream(context, framework);
   stopOffering(context, framework);
 }
 

@@ -8,7 +8,7 @@ import { sameMessage } from '../model/equality.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import { timeInfo } from '../read/v1.js';
 import type { Context } from '../step/context.js';
-import { frameworkTurn } from '../step/turns.js';
+import { frameworkQueueKey } from '../step/turns.js';
 
 /**
  * Persists the framework as connected with `info`. Calls `then` with the registry's error message, or undefined on
@@ -18,7 +18,7 @@ export function recordFramework(
   context: Context,
   frameworkId: string,
   info: mesos.FrameworkInfo,
-  then: (objection: string | undefined) => void,
+  then: (error: string | undefined) => void,
 ): void {
   const { registeredFrameworks } = context.state;
   const known = registeredFrameworks.get(frameworkId);
@@ -39,7 +39,7 @@ export function recordFramework(
 /** Persists the disconnection time, unless the framework reconnects while the write is queued. */
 export function recordDisconnection(context: Context, framework: FrameworkRecord): void {
   const disconnectedAt = timeInfo(context.now.unixMs);
-  context.turns.take(frameworkTurn(framework.id), (done) => {
+  context.turns.take(frameworkQueueKey(framework.id), (done) => {
     const known = context.state.registeredFrameworks.get(framework.id);
     if (known === undefined || framework.connected || framework.removing) {
       done();

@@ -14,12 +14,12 @@ import { discardOffer } from '../offers/offer-book.js';
 import { abandonOperations } from '../operations/book.js';
 import { timeInfo } from '../read/v1.js';
 import type { Context } from '../step/context.js';
-import { frameworkTurn } from '../step/turns.js';
+import { frameworkQueueKey } from '../step/turns.js';
 import { masterStatus } from '../tasks/status.js';
-import { completeTask, removeExecutor, retireTask, unshelveTask, updateTask } from '../tasks/tasks.js';
-import { tellAgent } from '../tell/agent.js';
-import { tell } from '../tell/tell.js';
-import { detach } from './lifecycle.js';
+import { completeTask, removeExecutor, archiveTask, removeFromUnreachable, updateTask } from '../tasks/tasks.js';
+import { sendToAgent } from '../tell/agent.js';
+import { publishChange } from '../tell/tell.js';
+import { detachStream } from './lifecycle.js';
 
 export type RemovalReason = 'teardown' | 'failover-timeout';
 
@@ -33,7 +33,7 @@ export function removeFramework(
   reason: RemovalReason,
   answer: (removed: boolean) => void,
 ): void {
-  context.turns.take(frameworkTurn(framework.id), (done) => {
+  context.turns.take(frameworkQueueKey(framework.id), (done) => {
     const isCurrent = context.state.frameworks.get(framework.id) === framework;
     if (!isCurrent || (reason === 'failover-timeout' && framework.connected)) {
       answer(false);
@@ -64,15 +64,15 @@ function begin(context: Context, framework: FrameworkRecord): void {
   addTombstone(context, framework.id);
   context.timers.cancel(framework.failoverTimer);
   if (framework.stream !== undefined) context.outbox.closeStream(framework.stream.connectionId);
-  detach(context, framework);
+  detachStream(context, framework);
   for (const offer of framework.offers.values()) discardOffer(context, offer, { outcome: 'RETURNED' });
   for (const offer of framework.inverseOffers.values()) discardInverseOffer(context, offer);
   context.allocator.deactivateFramework(framework.id);
   context.allocation.requestAtInterval(context.now.monotonicMs);
-  tell(context, { type: 'framework-changed', framework, reason: 'CHANGED' });
+  publishChange(context, { type: 'framework-changed', framework, reason: 'CHANGED' });
   for (const agentId of framework.holdings.keys()) {
     const agent = present(state.agents.get(agentId), 'a holding has an agent');
-    tellAgent(context, agent, { shutdown_framework: { framework_id: { value: framework.id } } });
+    sendToAgent(context, agent, { shutdown_framework: { framework_id: { value: framework.id } } });
   }
 }
 
@@ -83,14 +83,14 @@ function* finish(
   done: () => void,
 ): Generator<void, void> {
   for (const task of framework.tasks.values()) {
-    if (!task.isTerminal) killInBooks(context, framework, task);
+    if (!task.isTerminal) markKilled(context, framework, task);
     completeTask(context, framework, task);
     yield;
   }
   for (const task of framework.unreachableTasks.values()) {
-    unshelveTask(context, framework, task.id);
-    killInBooks(context, framework, task);
-    retireTask(context, framework, task);
+    removeFromUnreachable(context, framework, task.id);
+    markKilled(context, framework, task);
+    archiveTask(context, framework, task);
     yield;
   }
   for (const executor of framework.executors) {
@@ -105,7 +105,7 @@ function* finish(
  * Marks a task as TASK_KILLED in the master's state. An unreachable task is not in the live counts, so only its record
  * changes.
  */
-function killInBooks(context: Context, framework: FrameworkRecord, task: TaskRecord): void {
+function markKilled(context: Context, framework: FrameworkRecord, task: TaskRecord): void {
   const status = masterStatus(context, {
     taskId: task.id,
     agentId: task.agentId,
@@ -129,15 +129,15 @@ function close(context: Context, framework: FrameworkRecord, reason: RemovalReas
   state.frameworks.delete(framework.id);
   framework.unregisteredAtUnixMs = context.now.unixMs;
   state.completedFrameworks.set(framework.id, framework);
-  const told = reason === 'teardown' ? 'TEARDOWN' : 'FAILOVER_TIMEOUT';
-  tell(context, { type: 'framework-removed', framework, reason: told });
-  for (const oldest of trimOldest(state.completedFrameworks, config.maxCompletedFrameworks)) forget(context, oldest);
+  const eventReason = reason === 'teardown' ? 'TEARDOWN' : 'FAILOVER_TIMEOUT';
+  publishChange(context, { type: 'framework-removed', framework, reason: eventReason });
+  for (const oldest of trimOldest(state.completedFrameworks, config.maxCompletedFrameworks)) evict(context, oldest);
 }
 
 /** Evicts a completed framework and its tasks from the history. */
-function forget(context: Context, framework: FrameworkRecord): void {
+function evict(context: Context, framework: FrameworkRecord): void {
   for (const task of framework.completedTasks) task.place = 'forgotten';
-  tell(context, { type: 'framework-removed', framework, reason: 'FORGOTTEN' });
+  publishChange(context, { type: 'framework-removed', framework, reason: 'FORGOTTEN' });
 }
 
 export function addTombstone(context: Context, frameworkId: string): void {
@@ -156,7 +156,7 @@ export function failoverTimeoutMs(framework: FrameworkRecord): number {
 }
 
 /** Removes the framework unless it is back within `graceMs`. */
-export function awaitReturn(context: Context, framework: FrameworkRecord, graceMs: number): void {
+export function startFailoverTimer(context: Context, framework: FrameworkRecord, graceMs: number): void {
   context.timers.cancel(framework.failoverTimer);
   framework.removalAtUnixMs = context.now.unixMs + graceMs;
   framework.failoverTimer = context.after(graceMs, () => {
@@ -170,10 +170,10 @@ export function awaitReturn(context: Context, framework: FrameworkRecord, graceM
  * terminates. No scheduler returns to acknowledge the last update, so agents would retain it, and drains would block,
  * for the one-year failover timeout. Repeated updates do not postpone the removal.
  */
-export function endWhatWasDetached(context: Context, framework: FrameworkRecord): void {
+export function removeDetachedFrameworkIfDone(context: Context, framework: FrameworkRecord): void {
   if (framework.connected || framework.removing || !isDetachedLaunch(framework.info.labels)) return;
   const isOver =
     framework.unreachableTasks.size === 0 && [...framework.tasks.values()].every((task) => task.isTerminal);
   const endsSoon = (framework.removalAtUnixMs ?? Number.POSITIVE_INFINITY) <= context.now.unixMs + MIN_GRACE_MS;
-  if (isOver && !endsSoon) awaitReturn(context, framework, MIN_GRACE_MS);
+  if (isOver && !endsSoon) startFailoverTimer(context, framework, MIN_GRACE_MS);
 }

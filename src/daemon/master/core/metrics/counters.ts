@@ -9,7 +9,7 @@ export const OPERATION_PREFIXES: readonly string[] = [
 ];
 
 /** The states in which the master stops tracking an operation. */
-export const OPERATION_ENDS = ['unreachable', 'finished', 'failed', 'error', 'dropped', 'gone_by_operator'] as const;
+export const FINAL_OPERATION_STATES = ['unreachable', 'finished', 'failed', 'error', 'dropped', 'gone_by_operator'] as const;
 
 const COUNTER_NAMES: readonly string[] = [
   'dropped_messages',
@@ -72,7 +72,7 @@ const COUNTER_NAMES: readonly string[] = [
     'executor_to_framework',
     'operation_status_update',
   ].map((message) => `messages_${message}`),
-  ...OPERATION_PREFIXES.flatMap((prefix) => OPERATION_ENDS.map((state) => `${prefix}/${state}`)),
+  ...OPERATION_PREFIXES.flatMap((prefix) => FINAL_OPERATION_STATES.map((state) => `${prefix}/${state}`)),
   'invalid_scheduler_calls',
 ];
 

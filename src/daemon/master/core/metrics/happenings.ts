@@ -1,7 +1,7 @@
 /**
  * Counters for the extension API that have no Mesos metric name. They are plain numbers, so they are cheap to maintain.
  */
-export class Happenings {
+export class EventCounters {
   offersSent = 0;
   offersAccepted = 0;
   offersDeclined = 0;

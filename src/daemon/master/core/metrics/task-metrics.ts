@@ -2,7 +2,7 @@
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { Counters } from './counters.js';
 
-type Ending = Pick<mesos.TaskStatus, 'state' | 'source' | 'reason'>;
+type TerminalStatus = Pick<mesos.TaskStatus, 'state' | 'source' | 'reason'>;
 
 /** "TASK_GONE_BY_OPERATOR" -> "gone_by_operator". */
 export function stateName(state: mesos.TaskState): string {
@@ -14,13 +14,13 @@ function metricName(wireName: string): string {
   return wireName.toLowerCase().replace('agent', 'slave');
 }
 
-export function countTaskEnding(counters: Counters, ending: Ending): void {
-  counters.add(`tasks_${stateName(ending.state)}`);
-  countTaskReason(counters, ending);
+export function countTerminalTask(counters: Counters, status: TerminalStatus): void {
+  counters.add(`tasks_${stateName(status.state)}`);
+  countTaskReason(counters, status);
 }
 
 /** Counts why a task ended or became unreachable. */
-export function countTaskReason(counters: Counters, { state, source, reason }: Ending): void {
+export function countTaskReason(counters: Counters, { state, source, reason }: TerminalStatus): void {
   if (source === undefined || reason === undefined) return;
   counters.add(`task_${stateName(state)}/${metricName(source)}/${metricName(reason)}`);
 }

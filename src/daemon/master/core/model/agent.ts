@@ -7,8 +7,8 @@ import type { TimerHandle } from '../../../../base/timers.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { ConnectionId, Deactivation, RequestId } from '../protocol.js';
-import { Holder } from './holder.js';
-import type { Holding } from './holding.js';
+import { AllocationOwner } from './holder.js';
+import type { AgentAllocation } from './holding.js';
 import { flatten } from './iteration.js';
 import type { OfferRecord } from './offer.js';
 import type { OperationRecord } from './operation.js';
@@ -33,7 +33,7 @@ export interface PendingResize {
   readonly link: AgentLink;
 }
 
-export interface AgentFacts {
+export interface AgentDetails {
   readonly info: mesos.AgentInfo;
   readonly version: string;
   readonly mesoctlVersion: string | undefined;
@@ -62,10 +62,10 @@ export interface AgentFacts {
   readonly hasDockerSemantics: boolean;
 }
 
-export class AgentRecord extends Holder implements AgentView {
-  #facts: AgentFacts;
+export class AgentRecord extends AllocationOwner implements AgentView {
+  #details: AgentDetails;
   #capabilitySet: ReadonlySet<mesos.AgentInfo_Capability_Type>;
-  readonly holdings = new Map<string, Holding>();
+  readonly holdings = new Map<string, AgentAllocation>();
   readonly offers = new Map<string, OfferRecord>();
   link: AgentLink | undefined;
   /** When the agent last connected or disconnected. */
@@ -108,77 +108,77 @@ export class AgentRecord extends Holder implements AgentView {
 
   constructor(
     readonly id: string,
-    facts: AgentFacts,
+    details: AgentDetails,
     readonly registeredAtUnixMs: number,
   ) {
     super();
     this.wireId = { value: id };
-    this.#facts = facts;
-    this.#capabilitySet = capabilityTypes(facts.capabilities);
+    this.#details = details;
+    this.#capabilitySet = capabilityTypes(details.capabilities);
     this.connectionSinceUnixMs = registeredAtUnixMs;
   }
 
-  update(facts: AgentFacts): void {
-    this.#facts = facts;
-    this.#capabilitySet = capabilityTypes(facts.capabilities);
+  update(details: AgentDetails): void {
+    this.#details = details;
+    this.#capabilitySet = capabilityTypes(details.capabilities);
   }
 
   setFull(full: string | undefined): void {
-    this.#facts = { ...this.#facts, full };
+    this.#details = { ...this.#details, full };
   }
 
   setTotal(total: Resources): void {
-    this.#facts = { ...this.#facts, total };
+    this.#details = { ...this.#details, total };
   }
 
   get info(): mesos.AgentInfo {
-    return this.#facts.info;
+    return this.#details.info;
   }
   get version(): string {
-    return this.#facts.version;
+    return this.#details.version;
   }
   get mesoctlVersion(): string | undefined {
-    return this.#facts.mesoctlVersion;
+    return this.#details.mesoctlVersion;
   }
   get ip(): string {
-    return this.#facts.ip;
+    return this.#details.ip;
   }
   get address(): string | undefined {
-    return this.#facts.address;
+    return this.#details.address;
   }
 
   get instance(): string | undefined {
-    return this.#facts.instance;
+    return this.#details.instance;
   }
   get port(): number {
-    return this.#facts.info.port ?? 5051;
+    return this.#details.info.port ?? 5051;
   }
   get pid(): string {
     return `slave(1)@${this.ip}:${this.port}`;
   }
   get capabilities(): readonly mesos.AgentInfo_Capability[] {
-    return this.#facts.capabilities;
+    return this.#details.capabilities;
   }
   get capabilitySet(): ReadonlySet<mesos.AgentInfo_Capability_Type> {
     return this.#capabilitySet;
   }
   get total(): Resources {
-    return this.#facts.total;
+    return this.#details.total;
   }
   get full(): string | undefined {
-    return this.#facts.full;
+    return this.#details.full;
   }
   get tellsExecutorEnds(): boolean {
-    return this.#facts.tellsExecutorEnds;
+    return this.#details.tellsExecutorEnds;
   }
   get resizesTasks(): boolean {
-    return this.#facts.resizesTasks;
+    return this.#details.resizesTasks;
   }
   get containerizers(): readonly string[] {
-    return this.#facts.containerizers;
+    return this.#details.containerizers;
   }
   get hasDockerSemantics(): boolean {
-    return this.#facts.hasDockerSemantics;
+    return this.#details.hasDockerSemantics;
   }
   get connected(): boolean {
     return this.link !== undefined;

@@ -16,10 +16,10 @@ export class BoundedHistory<T> implements Iterable<T> {
       this.#items.push(item);
       return undefined;
     }
-    const forgotten = this.#items[this.#oldest];
+    const evicted = this.#items[this.#oldest];
     this.#items[this.#oldest] = item;
     this.#oldest = (this.#oldest + 1) % this.capacity;
-    return forgotten;
+    return evicted;
   }
 
   *[Symbol.iterator](): IterableIterator<T> {

@@ -9,7 +9,7 @@ import type {
   Response_SchedulerCall_Outcome,
 } from '../../../../wire/gen/mesoctl-api.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
-import { MAX_CALLS_REMEMBERED } from '../limits.js';
+import { MAX_CALL_LOG_ENTRIES } from '../limits.js';
 import { BoundedHistory } from './bounded-history.js';
 
 const NOTHING: readonly Response_Named[] = [];
@@ -22,7 +22,7 @@ export type CallOutcome = Exclude<Response_SchedulerCall_Outcome, 'UNKNOWN'>;
 export type NamedKind = Exclude<Response_Named['kind'], 'UNKNOWN'>;
 
 /** Summary of a call: its type and the ids that it refers to. */
-export interface CallSubject {
+export interface CallSummary {
   readonly type: scheduler.Call_Type;
   readonly named: readonly Readonly<Response_Named>[];
   /** Number of parts (tasks, offers, operations) that can be rejected individually. */
@@ -31,12 +31,12 @@ export interface CallSubject {
   readonly refuseSeconds: number | undefined;
 }
 
-export interface Refusal {
+export interface CallRejection {
   readonly code?: RejectionCode;
   readonly message: string;
 }
 
-export interface CallRecord extends CallSubject {
+export interface CallRecord extends CallSummary {
   readonly atUnixMs: number;
   outcome: CallOutcome;
   /** Why the whole call was rejected or dropped, if it was. */
@@ -48,7 +48,7 @@ export interface CallRecord extends CallSubject {
 }
 
 /** A run of consecutive similar calls in one history, collapsed into a single entry. */
-export interface CallLine {
+export interface CallLogEntry {
   newest: CallRecord;
   count: number;
   readonly firstAtUnixMs: number;
@@ -60,7 +60,7 @@ export interface CallLogView {
   readonly total: number;
   readonly hasEarlier: boolean;
   /** Returns the entries, ordered by their newest call. */
-  lines(): readonly Readonly<CallLine>[];
+  lines(): readonly Readonly<CallLogEntry>[];
 }
 
 /** High-volume call types. Consecutive calls with the same outcome are collapsed, whichever ids they refer to. */
@@ -81,56 +81,56 @@ export class CallLog implements CallLogView {
   /** Whether the framework predates this leader's term, so that earlier calls are missing from the log. */
   hasEarlier = false;
   /** Successful and failed calls have separate histories, so that successes never evict failures. */
-  readonly #done = new CallLines();
-  readonly #failed = new CallLines();
+  readonly #done = new CallHistory();
+  readonly #failed = new CallHistory();
   /** The call being processed. */
-  #present: CallRecord | undefined;
+  #current: CallRecord | undefined;
 
   /** Starts recording a call. `refuse` and `drop` apply to it until `end`. */
-  begin(subject: CallSubject, atUnixMs: number): void {
-    this.#present = recordOf(subject, atUnixMs, 'DONE');
+  begin(subject: CallSummary, atUnixMs: number): void {
+    this.#current = recordOf(subject, atUnixMs, 'DONE');
   }
 
   /** Records that the whole current call was dropped. */
   drop(reason: string): void {
-    if (this.#present === undefined) return;
-    this.#present.outcome = 'DROPPED';
-    this.#present.reason = bounded(reason, MAX_MESSAGE_CHARS);
+    if (this.#current === undefined) return;
+    this.#current.outcome = 'DROPPED';
+    this.#current.reason = truncate(reason, MAX_MESSAGE_CHARS);
   }
 
   /** Records that one part of the current call was rejected. */
   refuse(kind: NamedKind, name: string, message: string): void {
-    const record = this.#present;
+    const record = this.#current;
     if (record === undefined) return;
     record.refusedTotal++;
     if (record.refusedTotal > MAX_REFUSALS) return;
-    const kept = { kind, name: bounded(name, MAX_NAME_CHARS), message: bounded(message, MAX_MESSAGE_CHARS) };
+    const kept = { kind, name: truncate(name, MAX_NAME_CHARS), message: truncate(message, MAX_MESSAGE_CHARS) };
     record.refused = [...(record.refused ?? []), kept];
   }
 
   end(): void {
-    const record = this.#present;
+    const record = this.#current;
     if (record === undefined) return;
-    this.#present = undefined;
+    this.#current = undefined;
     if (record.outcome === 'DONE' && record.refusedTotal > 0)
       record.outcome = record.refusedTotal < record.parts ? 'PARTLY' : 'DROPPED';
     this.#add(record);
   }
 
   /** Records a call that succeeded completely. */
-  addDone(subject: CallSubject, atUnixMs: number): void {
+  addDone(subject: CallSummary, atUnixMs: number): void {
     this.#add(recordOf(subject, atUnixMs, 'DONE'));
   }
 
   /** Records a call that was rejected with an HTTP error or, if there is no `code`, with an ERROR event. */
-  addRefused(subject: CallSubject, atUnixMs: number, { code, message }: Refusal): void {
+  addRefused(subject: CallSummary, atUnixMs: number, { code, message }: CallRejection): void {
     const record = recordOf(subject, atUnixMs, 'REFUSED');
-    record.reason = bounded(message, MAX_MESSAGE_CHARS);
+    record.reason = truncate(message, MAX_MESSAGE_CHARS);
     record.httpStatus = code === undefined ? undefined : HTTP_STATUS_OF_REJECTION[code];
     this.#add(record);
   }
 
-  lines(): readonly CallLine[] {
+  lines(): readonly CallLogEntry[] {
     return [...this.#done.all(), ...this.#failed.all()].sort((a, b) => a.ordinal - b.ordinal);
   }
 
@@ -142,7 +142,7 @@ export class CallLog implements CallLogView {
 
 /** Lists every field explicitly, because a spread is ten times slower. */
 function recordOf(
-  { type, named, parts, refuseSeconds }: CallSubject,
+  { type, named, parts, refuseSeconds }: CallSummary,
   atUnixMs: number,
   outcome: CallOutcome,
 ): CallRecord {
@@ -160,11 +160,11 @@ function recordOf(
   };
 }
 
-class CallLines {
-  readonly #lines = new BoundedHistory<CallLine>(MAX_CALLS_REMEMBERED);
-  #last: CallLine | undefined;
+class CallHistory {
+  readonly #lines = new BoundedHistory<CallLogEntry>(MAX_CALL_LOG_ENTRIES);
+  #last: CallLogEntry | undefined;
 
-  all(): Iterable<CallLine> {
+  all(): Iterable<CallLogEntry> {
     return this.#lines;
   }
 
@@ -198,7 +198,7 @@ export function named<T>(
   nameOf: (item: T) => string,
 ): readonly Response_Named[] {
   if (items === undefined || items.length === 0) return NOTHING;
-  const first = items.slice(0, MAX_NAMES).map((item) => bounded(nameOf(item), MAX_NAME_CHARS));
+  const first = items.slice(0, MAX_NAMES).map((item) => truncate(nameOf(item), MAX_NAME_CHARS));
   return [{ kind, total: items.length, first }];
 }
 
@@ -206,7 +206,7 @@ export function named<T>(
  * Truncates text without splitting a surrogate pair. The result is copied, because a V8 slice would retain the whole
  * string.
  */
-function bounded(text: string, maxChars: number): string {
+function truncate(text: string, maxChars: number): string {
   if (text.length <= maxChars) return text;
   const isHalf = (text.codePointAt(maxChars - 2) ?? 0) > 0xffff;
   return `${Array.from(text.slice(0, isHalf ? maxChars - 2 : maxChars - 1)).join('')}…`;

@@ -21,14 +21,14 @@ export class CompletedTasks implements Iterable<TaskRecord> {
 
   /** Appends a task and returns the evicted one, if any. With capacity 0, that is `task` itself. */
   push(task: TaskRecord): TaskRecord | undefined {
-    const forgotten = this.#tasks.push(task);
-    if (forgotten === task) return task;
+    const evicted = this.#tasks.push(task);
+    if (evicted === task) return task;
     this.#newest.set(task.id, task);
     this.pages.append(task);
-    if (forgotten === undefined) return undefined;
-    this.pages.remove(forgotten);
-    if (this.#newest.get(forgotten.id) === forgotten) this.#newest.delete(forgotten.id);
-    return forgotten;
+    if (evicted === undefined) return undefined;
+    this.pages.remove(evicted);
+    if (this.#newest.get(evicted.id) === evicted) this.#newest.delete(evicted.id);
+    return evicted;
   }
 
   /** Returns the newest completed task with this id. */

@@ -19,16 +19,16 @@ export function sameMessage(a: unknown, b: unknown, compareLists: ListComparison
  */
 function sameFields(a: Fields, b: Fields, compareLists: ListComparison): boolean {
   let unmatched = 0;
-  for (const key in b) if (isSaid(b[key])) unmatched++;
+  for (const key in b) if (isSet(b[key])) unmatched++;
   for (const key in a) {
-    if (!isSaid(a[key])) continue;
+    if (!isSet(a[key])) continue;
     if (!sameMessage(a[key], b[key], compareLists)) return false;
     unmatched--;
   }
   return unmatched === 0;
 }
 
-function isSaid(value: unknown): boolean {
+function isSet(value: unknown): boolean {
   return value !== undefined && !(Array.isArray(value) && value.length === 0);
 }
 

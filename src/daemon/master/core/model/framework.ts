@@ -11,14 +11,14 @@ import { rolesOfFramework } from '../../../../wire/validation/framework-info.js'
 import type { ConnectionId } from '../protocol.js';
 import { CallLog } from './call-log.js';
 import { CompletedTasks } from './completed-tasks.js';
-import { Holder } from './holder.js';
-import type { Holding } from './holding.js';
+import { AllocationOwner } from './holder.js';
+import type { AgentAllocation } from './holding.js';
 import { map } from './iteration.js';
 import type { OfferRecord } from './offer.js';
 import type { OperationRecord } from './operation.js';
 import { PagedMap } from './paged.js';
-import { PerPage } from './per-page.js';
-import { Tally } from './tally.js';
+import { PerPageCache } from './per-page.js';
+import { ResourceTally } from './tally.js';
 import type { TaskRecord } from './task.js';
 import type { FrameworkScope, FrameworkState, FrameworkView } from './view.js';
 
@@ -31,7 +31,7 @@ export interface SchedulerStream {
 }
 
 /** The framework settings carried by SUBSCRIBE and UPDATE_FRAMEWORK. */
-export interface FrameworkFacts {
+export interface FrameworkSettings {
   /** Always has `id` set. */
   readonly info: mesos.FrameworkInfo;
   readonly suppressedRoles: ReadonlySet<string>;
@@ -41,8 +41,8 @@ export interface FrameworkFacts {
 /** Beyond this number, a framework's scope drops the former roles that no task has any more. */
 const MAX_SCOPE_ROLES = 10_000;
 
-export class FrameworkRecord extends Holder implements FrameworkView {
-  #facts: FrameworkFacts;
+export class FrameworkRecord extends AllocationOwner implements FrameworkView {
+  #settings: FrameworkSettings;
   #roles: readonly string[];
   #scope: FrameworkScope;
   #capabilities: ReadonlySet<mesos.FrameworkInfo_Capability_Type>;
@@ -62,10 +62,10 @@ export class FrameworkRecord extends Holder implements FrameworkView {
   unregisteredAtUnixMs: number | undefined;
   heartbeatTimer: TimerHandle | undefined;
   failoverTimer: TimerHandle | undefined;
-  readonly holdings = new PagedMap<Holding>();
+  readonly holdings = new PagedMap<AgentAllocation>();
   readonly offers = new PagedMap<OfferRecord>();
-  readonly #allocated = new PerPage<Holding, Resources>((holdings) => Resources.sum(map(holdings, ({ used }) => used)));
-  readonly #offered = new PerPage<OfferRecord, Resources>((offers) =>
+  readonly #allocated = new PerPageCache<AgentAllocation, Resources>((holdings) => Resources.sum(map(holdings, ({ used }) => used)));
+  readonly #offered = new PerPageCache<OfferRecord, Resources>((offers) =>
     Resources.sum(map(offers, ({ resources }) => resources)),
   );
   readonly tasks = new PagedMap<TaskRecord>();
@@ -79,11 +79,11 @@ export class FrameworkRecord extends Holder implements FrameworkView {
   refusedLaunches = 0;
   readonly calls = new CallLog();
   /** Sums over `holdings` and `offers`. */
-  readonly allocatedTally = new Tally();
-  readonly offeredTally = new Tally();
-  /** When the framework entered its current state; see `settleState`. */
+  readonly allocatedTally = new ResourceTally();
+  readonly offeredTally = new ResourceTally();
+  /** When the framework entered its current state; see `updateStateTimestamp`. */
   stateSinceUnixMs: number;
-  #settledState: FrameworkState | undefined;
+  #lastState: FrameworkState | undefined;
   /** The id in wire format. All messages share this object, so it must not be mutated. */
   readonly wireId: mesos.FrameworkID;
   /** When the failover timeout of a disconnected or recovered framework expires. */
@@ -91,25 +91,25 @@ export class FrameworkRecord extends Holder implements FrameworkView {
 
   constructor(
     readonly id: string,
-    facts: FrameworkFacts,
+    settings: FrameworkSettings,
     registeredAtUnixMs: number,
     maxCompletedTasks: number,
   ) {
     super();
     this.wireId = { value: id };
-    this.#facts = facts;
-    this.#roles = rolesOfFramework(facts.info);
-    this.#capabilities = capabilityTypes(facts.info);
-    this.#scope = { info: facts.info, roles: new Set(this.#roles) };
+    this.#settings = settings;
+    this.#roles = rolesOfFramework(settings.info);
+    this.#capabilities = capabilityTypes(settings.info);
+    this.#scope = { info: settings.info, roles: new Set(this.#roles) };
     this.registeredAtUnixMs = registeredAtUnixMs;
     this.stateSinceUnixMs = registeredAtUnixMs;
     this.completedTasks = new CompletedTasks(maxCompletedTasks);
   }
 
-  update(facts: FrameworkFacts): void {
-    this.#facts = facts;
-    this.#roles = rolesOfFramework(facts.info);
-    this.#capabilities = capabilityTypes(facts.info);
+  update(settings: FrameworkSettings): void {
+    this.#settings = settings;
+    this.#roles = rolesOfFramework(settings.info);
+    this.#capabilities = capabilityTypes(settings.info);
     this.widenScope(this.#roles);
   }
 
@@ -128,20 +128,20 @@ export class FrameworkRecord extends Holder implements FrameworkView {
   }
 
   setSuppressedRoles(suppressedRoles: ReadonlySet<string>): void {
-    this.#facts = { ...this.#facts, suppressedRoles };
+    this.#settings = { ...this.#settings, suppressedRoles };
   }
 
   get info(): mesos.FrameworkInfo {
-    return this.#facts.info;
+    return this.#settings.info;
   }
   get roles(): readonly string[] {
     return this.#roles;
   }
   get suppressedRoles(): ReadonlySet<string> {
-    return this.#facts.suppressedRoles;
+    return this.#settings.suppressedRoles;
   }
   get offerConstraints(): scheduler.OfferConstraints | undefined {
-    return this.#facts.offerConstraints;
+    return this.#settings.offerConstraints;
   }
   get connected(): boolean {
     return this.stream !== undefined;
@@ -157,10 +157,10 @@ export class FrameworkRecord extends Holder implements FrameworkView {
   }
 
   /** Updates `stateSinceUnixMs`. Call it after anything that may change the state. */
-  settleState(nowUnixMs: number): void {
+  updateStateTimestamp(nowUnixMs: number): void {
     const { state } = this;
-    if (state === this.#settledState) return;
-    this.#settledState = state;
+    if (state === this.#lastState) return;
+    this.#lastState = state;
     this.stateSinceUnixMs = nowUnixMs;
   }
 

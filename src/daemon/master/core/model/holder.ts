@@ -1,13 +1,13 @@
 /** Base class of the framework and agent records, both of which track allocations and offers. */
 import { Resources } from '../../../../offers/resources/resources.js';
-import type { ExecutorRecord, Holding } from './holding.js';
+import type { ExecutorRecord, AgentAllocation } from './holding.js';
 import type { InverseOfferRecord } from './inverse-offer.js';
 import { flatten, map } from './iteration.js';
 import type { OfferRecord } from './offer.js';
-import { Paged } from './paged.js';
+import { PagedItem } from './paged.js';
 
-export abstract class Holder extends Paged {
-  abstract readonly holdings: Map<string, Holding>;
+export abstract class AllocationOwner extends PagedItem {
+  abstract readonly holdings: Map<string, AgentAllocation>;
   abstract readonly offers: Map<string, OfferRecord>;
   readonly inverseOffers = new Map<string, InverseOfferRecord>();
 

@@ -4,7 +4,7 @@
  */
 import { Resources } from '../../../../offers/resources/resources.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import { Paged } from './paged.js';
+import { PagedItem } from './paged.js';
 import type { TaskRecord } from './task.js';
 import type { ExecutorView } from './view.js';
 
@@ -22,7 +22,7 @@ export class ExecutorRecord implements ExecutorView {
   }
 }
 
-export class Holding extends Paged {
+export class AgentAllocation extends PagedItem {
   readonly tasks = new Map<string, TaskRecord>();
   readonly executors = new Map<string, ExecutorRecord>();
   #used: Resources = Resources.empty;

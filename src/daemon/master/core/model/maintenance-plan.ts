@@ -33,7 +33,7 @@ export function withSchedule(plan: MaintenancePlan, schedule: maintenance.Schedu
 }
 
 /** Returns the plan with all of `ids` moved from DRAINING to DOWN, or an error message. */
-export function withStarted(plan: MaintenancePlan, ids: readonly mesos.MachineID[]): MaintenancePlan | string {
+export function withMaintenanceStarted(plan: MaintenancePlan, ids: readonly mesos.MachineID[]): MaintenancePlan | string {
   const chosen = chooseMachines(plan, ids, 'DRAINING');
   if (typeof chosen === 'string') return chosen;
   const machines = new Map(plan.machines);
@@ -42,7 +42,7 @@ export function withStarted(plan: MaintenancePlan, ids: readonly mesos.MachineID
 }
 
 /** Returns the plan with all of `ids` moved from DOWN to UP and unscheduled, or an error message. */
-export function withStopped(plan: MaintenancePlan, ids: readonly mesos.MachineID[]): MaintenancePlan | string {
+export function withMaintenanceStopped(plan: MaintenancePlan, ids: readonly mesos.MachineID[]): MaintenancePlan | string {
   const chosen = chooseMachines(plan, ids, 'DOWN');
   if (typeof chosen === 'string') return chosen;
   const machines = new Map([...plan.machines].filter(([key]) => !chosen.has(key)));
@@ -70,7 +70,7 @@ function machinesOf(
     if ((unavailability.duration?.nanoseconds ?? 0) < 0) return 'A window of the schedule has a negative duration';
     for (const id of ids) {
       const key = machineKey(id);
-      if (isNobody(id)) return 'A machine of the schedule has neither hostname nor ip';
+      if (isEmptyMachineId(id)) return 'A machine of the schedule has neither hostname nor ip';
       if (scheduled.has(key)) return `Machine ${machineName(id)} appears more than once in the schedule`;
       scheduled.set(key, { id, unavailability });
     }
@@ -97,6 +97,6 @@ function chooseMachines(
   return chosen;
 }
 
-function isNobody({ hostname = '', ip = '' }: mesos.MachineID): boolean {
+function isEmptyMachineId({ hostname = '', ip = '' }: mesos.MachineID): boolean {
   return hostname === '' && ip === '';
 }

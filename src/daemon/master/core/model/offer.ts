@@ -2,10 +2,10 @@
 import type { TimerHandle } from '../../../../base/timers.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import { Paged } from './paged.js';
+import { PagedItem } from './paged.js';
 import type { OfferView } from './view.js';
 
-export class OfferRecord extends Paged implements OfferView {
+export class OfferRecord extends PagedItem implements OfferView {
   timeout: TimerHandle | undefined;
   /** Timer that checks whether the framework has held the offer for too long; see offers/held-offers.ts. */
   holdCheck: TimerHandle | undefined;

@@ -10,11 +10,11 @@
 const PAGE_SIZE = 256;
 
 /** An object whose `revision` increases with every change. Object and revision together form a cache key. */
-export interface Revised {
+export interface Revisioned {
   readonly revision: number;
 }
 
-export interface PageView<Item> extends Revised {
+export interface PageView<Item> extends Revisioned {
   readonly items: readonly Item[];
 }
 
@@ -23,10 +23,10 @@ export interface PagedView<Item> extends ReadonlyMap<string, Item> {
 }
 
 /** Base class of the items in a paged collection. */
-export abstract class Paged implements Revised {
+export abstract class PagedItem implements Revisioned {
   declare revision: number;
   /** The page that contains the item. Only the collection sets it. */
-  declare page: Page<Paged> | undefined;
+  declare page: Page<PagedItem> | undefined;
 
   /**
    * Assigns the properties instead of using class fields, which V8 defines on a slow path once there are more than four
@@ -44,7 +44,7 @@ export abstract class Paged implements Revised {
   }
 }
 
-class Page<Item extends Paged> implements PageView<Item> {
+class Page<Item extends PagedItem> implements PageView<Item> {
   revision = 0;
   readonly items: Item[] = [];
   next: Page<Item> | undefined;
@@ -52,7 +52,7 @@ class Page<Item extends Paged> implements PageView<Item> {
   constructor(public previous: Page<Item> | undefined) {}
 }
 
-export class Pages<Item extends Paged> implements Iterable<PageView<Item>> {
+export class Pages<Item extends PagedItem> implements Iterable<PageView<Item>> {
   #first: Page<Item> | undefined;
   #last: Page<Item> | undefined;
 
@@ -95,18 +95,18 @@ export class Pages<Item extends Paged> implements Iterable<PageView<Item>> {
   }
 }
 
-function enter<Item extends Paged>(page: Page<Item>, item: Item): void {
+function enter<Item extends PagedItem>(page: Page<Item>, item: Item): void {
   page.items.push(item);
   page.revision++;
   item.page = page;
 }
 
-function fitTogether<Item extends Paged>(one: Page<Item>, other: Page<Item>): boolean {
+function fitTogether<Item extends PagedItem>(one: Page<Item>, other: Page<Item>): boolean {
   return one.items.length + other.items.length <= PAGE_SIZE / 2;
 }
 
 /** A map that keeps its values in pages, too. */
-export class PagedMap<Item extends Paged> extends Map<string, Item> implements PagedView<Item> {
+export class PagedMap<Item extends PagedItem> extends Map<string, Item> implements PagedView<Item> {
   readonly pages = new Pages<Item>();
 
   /** Deletes an existing entry first, so that the new item is last both in the map and in the pages. */

@@ -4,13 +4,13 @@
  */
 import type { Resources } from '../../../../offers/resources/resources.js';
 
-export class Tally {
+export class ResourceTally {
   cpus = 0;
   gpus = 0;
   mem = 0;
   disk = 0;
   /** The revocable part of the total. Undefined until revocable resources are first added. */
-  revocable: Tally | undefined;
+  revocable: ResourceTally | undefined;
 
   add(resources: Resources): void {
     this.#change(resources, 1);
@@ -21,13 +21,13 @@ export class Tally {
   }
 
   /** Returns the sum of `parts`. */
-  static of(parts: Iterable<Tally>): Tally {
-    const whole = new Tally();
+  static of(parts: Iterable<ResourceTally>): ResourceTally {
+    const whole = new ResourceTally();
     for (const part of parts) whole.#merge(part);
     return whole;
   }
 
-  #merge({ cpus, disk, gpus, mem, revocable }: Tally): void {
+  #merge({ cpus, disk, gpus, mem, revocable }: ResourceTally): void {
     this.cpus += cpus;
     this.gpus += gpus;
     this.mem += mem;
@@ -43,8 +43,8 @@ export class Tally {
     }
   }
 
-  #ofRevocable(): Tally {
-    this.revocable ??= new Tally();
+  #ofRevocable(): ResourceTally {
+    this.revocable ??= new ResourceTally();
     return this.revocable;
   }
 

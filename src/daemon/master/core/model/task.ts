@@ -5,16 +5,16 @@
  */
 import type { Resources } from '../../../../offers/resources/resources.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import { hideInContainer, hideInHealthCheck } from '../../../../wire/hide-secrets.js';
+import { redactContainerSecrets, redactHealthCheckSecrets } from '../../../../wire/hide-secrets.js';
 import { isTerminal } from '../../../../wire/task-state.js';
 import { sameMessage } from './equality.js';
-import { Paged } from './paged.js';
-import type { TaskPlace, TaskView } from './view.js';
+import { PagedItem } from './paged.js';
+import type { TaskLocation, TaskView } from './view.js';
 
-export class TaskRecord extends Paged implements TaskView {
+export class TaskRecord extends PagedItem implements TaskView {
   readonly id: string;
   /** Which collection holds the task. Only tasks/tasks.ts moves it. */
-  place: TaskPlace = 'live';
+  place: TaskLocation = 'live';
   /**
    * When the task entered its state, by this master's clock. For a task reported by an agent, it is taken from the
    * statuses.
@@ -140,9 +140,9 @@ export function taskOf(info: mesos.TaskInfo, framework_id: mesos.FrameworkID): m
     resources: info.resources,
     labels: info.labels,
     discovery: info.discovery,
-    container: hideInContainer(info.container),
+    container: redactContainerSecrets(info.container),
     user: info.command?.user ?? info.executor?.command?.user,
-    health_check: hideInHealthCheck(info.health_check),
+    health_check: redactHealthCheckSecrets(info.health_check),
     kill_policy: info.kill_policy,
     limits: info.limits,
   };

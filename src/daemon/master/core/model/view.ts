@@ -3,18 +3,18 @@
  * never mutate one or hold it across a step. Iterating a map is O(size); everything else is O(1) unless documented
  * otherwise.
  */
-import type { AllocatorSnapshot, InverseOfferStatuses, RoleUse } from '../../../../offers/allocator/allocator.js';
+import type { AllocatorSnapshot, InverseOfferStatuses, RoleUsage } from '../../../../offers/allocator/allocator.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
 import type * as maintenance from '../../../../wire/gen/maintenance.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type * as quota from '../../../../wire/gen/quota.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
-import type { Happenings } from '../metrics/happenings.js';
+import type { EventCounters } from '../metrics/happenings.js';
 import type { Deactivation } from '../protocol.js';
 import type { CallLogView } from './call-log.js';
-import type { PagedView, PageView, Revised } from './paged.js';
+import type { PagedView, PageView, Revisioned } from './paged.js';
 
-export type TaskPlace =
+export type TaskLocation =
   | 'live'
   /** Its agent is unreachable. */
   | 'unreachable'
@@ -34,7 +34,7 @@ export interface TallyView {
   readonly revocable: TallyView | undefined;
 }
 
-export interface TaskView extends Revised {
+export interface TaskView extends Revisioned {
   readonly id: string;
   readonly frameworkId: string;
   readonly agentId: string;
@@ -42,7 +42,7 @@ export interface TaskView extends Revised {
   readonly message: Readonly<mesos.Task>;
   /** Tagged with allocation_info. */
   readonly resources: Resources;
-  readonly place: TaskPlace;
+  readonly place: TaskLocation;
   readonly stateSinceUnixMs: number | undefined;
   readonly launchedAtUnixMs: number | undefined;
   readonly lastStatus: mesos.TaskStatus | undefined;
@@ -58,7 +58,7 @@ export interface ExecutorView {
 }
 
 /** The tasks, executors and resources of one framework on one agent. */
-export interface HoldingView extends Revised {
+export interface AgentAllocationView extends Revisioned {
   readonly frameworkId: string;
   readonly tasks: ReadonlyMap<string, TaskView>;
   readonly executors: ReadonlyMap<string, ExecutorView>;
@@ -69,7 +69,7 @@ export interface OperationView {
   readonly message: Readonly<mesos.Operation>;
 }
 
-export interface OfferView extends Revised {
+export interface OfferView extends Revisioned {
   readonly id: string;
   readonly frameworkId: string;
   readonly agentId: string;
@@ -95,7 +95,7 @@ export interface InverseOfferView {
   readonly message: mesos.InverseOffer;
 }
 
-export interface AgentView extends Revised {
+export interface AgentView extends Revisioned {
   readonly id: string;
   readonly info: mesos.AgentInfo;
   /** The Mesos API version that the agent implements. */
@@ -132,7 +132,7 @@ export interface AgentView extends Revised {
   readonly total: Resources;
   readonly tasks: Iterable<TaskView>;
   /** The allocations on this agent, by framework id. */
-  readonly holdings: ReadonlyMap<string, HoldingView>;
+  readonly holdings: ReadonlyMap<string, AgentAllocationView>;
   readonly executors: Iterable<ExecutorView>;
   readonly offers: ReadonlyMap<string, OfferView>;
   /** Pending operations, and terminal ones that are not acknowledged yet. */
@@ -149,7 +149,7 @@ export interface AgentView extends Revised {
 }
 
 /** The last known details of an unreachable agent. */
-export interface LostAgent {
+export interface UnreachableAgentDetails {
   readonly info: mesos.AgentInfo;
   /** Undefined, like the fields below, if the agent never registered with this master. */
   readonly version: string | undefined;
@@ -165,7 +165,7 @@ export interface FrameworkScope {
   readonly roles: ReadonlySet<string>;
 }
 
-export interface FrameworkView extends Revised {
+export interface FrameworkView extends Revisioned {
   readonly id: string;
   readonly scope: FrameworkScope;
   readonly info: mesos.FrameworkInfo;
@@ -197,7 +197,7 @@ export interface FrameworkView extends Revised {
   };
   readonly executors: Iterable<ExecutorView>;
   /** The framework's allocations, by agent id. */
-  readonly holdings: PagedView<HoldingView>;
+  readonly holdings: PagedView<AgentAllocationView>;
   readonly offers: PagedView<OfferView>;
   /** The operations to which the framework assigned an id, by that id. */
   readonly operations: ReadonlyMap<string, OperationView>;
@@ -233,7 +233,7 @@ export interface MasterView {
   readonly recoveredAgents: ReadonlyMap<string, mesos.AgentInfo>;
   readonly unreachableAgents: ReadonlyMap<string, mesos.TimeInfo>;
   /** Details of a limited number of agents that became unreachable under this leader. */
-  readonly lostAgents: ReadonlyMap<string, LostAgent>;
+  readonly lostAgents: ReadonlyMap<string, UnreachableAgentDetails>;
   readonly goneAgents: ReadonlyMap<string, mesos.TimeInfo>;
   readonly frameworks: ReadonlyMap<string, FrameworkView>;
   /** The most recently removed frameworks, oldest first. */
@@ -262,14 +262,14 @@ export interface MasterView {
   /** Live tasks by state. */
   readonly taskCounts: ReadonlyMap<mesos.TaskState, number>;
   /** Monotonic counts of offers and launches since the election. */
-  readonly happenings: Readonly<Happenings>;
+  readonly happenings: Readonly<EventCounters>;
   /** Converts the offer number stored in a decline filter back to the offer id. The offer need not be outstanding. */
   offerIdOf(offer: number): string;
   /** What frameworks answered to inverse offers, by agent. */
   inverseOfferStatuses(): InverseOfferStatuses;
   allocator(): AllocatorSnapshot;
   /** Returns the resource usage of every role. O(roles). */
-  roles(): readonly RoleUse[];
+  roles(): readonly RoleUsage[];
   /** Scalars of all agents together, in natural units. */
   totals(): ReadonlyMap<string, number>;
   readonly allocationRuns: number;

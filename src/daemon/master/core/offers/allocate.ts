@@ -5,13 +5,13 @@
 import { present } from '../../../../base/assert.js';
 import type { OfferDecision } from '../../../../offers/allocator/allocator.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import { ALLOCATION_BUDGET, CROWDED_STEP, MAX_OFFERS_PER_EVENT } from '../limits.js';
+import { ALLOCATION_BUDGET, BUSY_STEP, MAX_OFFERS_PER_EVENT } from '../limits.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { Context } from '../step/context.js';
-import { tellFramework } from '../tell/framework.js';
-import { tell } from '../tell/tell.js';
+import { sendToFramework } from '../tell/framework.js';
+import { publishChange } from '../tell/tell.js';
 import { watchHeldOffer } from './held-offers.js';
-import { tellInverseOffers } from './inverse-offer-book.js';
+import { sendInverseOffers } from './inverse-offer-book.js';
 import { makeOffer } from './offer-book.js';
 
 /**
@@ -22,14 +22,14 @@ export function allocateSlice(context: Context, eventCount: number): boolean {
   const run = context.allocation.currentRun();
   if (run === undefined) return false;
   const { allocator, now } = context;
-  const budget = eventCount < CROWDED_STEP.events ? ALLOCATION_BUDGET : CROWDED_STEP.allocationBudget;
+  const budget = eventCount < BUSY_STEP.events ? ALLOCATION_BUDGET : BUSY_STEP.allocationBudget;
   const { offers, inverseOffers, more } = allocator.allocate(run.agentIds, now.monotonicMs, budget);
-  tellOffers(context, offers);
-  tellInverseOffers(context, inverseOffers);
-  tell(context, { type: 'sums-changed' });
+  sendOffers(context, offers);
+  sendInverseOffers(context, inverseOffers);
+  publishChange(context, { type: 'sums-changed' });
   if (!more) {
     context.allocation.endRun();
-    if (run.agentIds !== undefined) reviewQuotas(context);
+    if (run.agentIds !== undefined) requestQuotaAllocation(context);
   }
   return !context.allocation.isIdle;
 }
@@ -39,11 +39,11 @@ export function allocateSlice(context: Context, eventCount: number): boolean {
  * others: a finished task frees headroom under a limit, and a satisfied guarantee releases resources withheld
  * elsewhere.
  */
-export function reviewQuotas(context: Context): void {
+export function requestQuotaAllocation(context: Context): void {
   if (context.state.quotas.size > 0) context.allocation.requestAtInterval(context.now.monotonicMs);
 }
 
-function tellOffers(context: Context, decisions: readonly OfferDecision[]): void {
+function sendOffers(context: Context, decisions: readonly OfferDecision[]): void {
   const byFramework = new Map<FrameworkRecord, mesos.Offer[]>();
   for (const decision of decisions) {
     const framework = present(context.state.frameworks.get(decision.frameworkId), 'offers go to known frameworks');
@@ -60,7 +60,7 @@ function tellOffers(context: Context, decisions: readonly OfferDecision[]): void
   for (const [framework, offers] of byFramework) {
     framework.count('offers/sent', offers.length);
     for (let from = 0; from < offers.length; from += MAX_OFFERS_PER_EVENT)
-      tellFramework(context, framework, {
+      sendToFramework(context, framework, {
         type: 'OFFERS',
         offers: { offers: offers.slice(from, from + MAX_OFFERS_PER_EVENT) },
       });

@@ -5,7 +5,7 @@ import type { Context } from '../step/context.js';
 import { refusedUntilMs } from './filters.js';
 import { rescindOffer } from './offer-book.js';
 
-export function overlaps(offered: Resources, wanted: Resources): boolean {
+export function resourcesOverlap(offered: Resources, wanted: Resources): boolean {
   const plain = offered.unallocated();
   return plain.subtract(wanted) !== plain;
 }
@@ -14,6 +14,6 @@ export function overlaps(offered: Resources, wanted: Resources): boolean {
  * Rescinds an offer with the default decline filter, so that the remainder is not offered to the framework again at
  * once.
  */
-export function giveUp(context: Context, offer: OfferRecord): void {
+export function rescindWithFilter(context: Context, offer: OfferRecord): void {
   rescindOffer(context, offer, { outcome: 'RESCINDED' }, refusedUntilMs(context, undefined));
 }

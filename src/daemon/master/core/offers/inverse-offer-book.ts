@@ -12,11 +12,11 @@ import type { FrameworkRecord } from '../model/framework.js';
 import { InverseOfferRecord } from '../model/inverse-offer.js';
 import { timeInfo } from '../read/v1.js';
 import type { Context } from '../step/context.js';
-import { tellFramework } from '../tell/framework.js';
+import { sendToFramework } from '../tell/framework.js';
 import { rescindOffer } from './offer-book.js';
 import { agentUrl } from './offer-format.js';
 
-export function tellInverseOffers(context: Context, decisions: readonly InverseOfferDecision[]): void {
+export function sendInverseOffers(context: Context, decisions: readonly InverseOfferDecision[]): void {
   const byFramework = new Map<FrameworkRecord, mesos.InverseOffer[]>();
   for (const decision of decisions) {
     const framework = present(context.state.frameworks.get(decision.frameworkId), 'holders are known frameworks');
@@ -28,7 +28,7 @@ export function tellInverseOffers(context: Context, decisions: readonly InverseO
   }
   for (const [framework, messages] of byFramework)
     for (let from = 0; from < messages.length; from += MAX_OFFERS_PER_EVENT)
-      tellFramework(context, framework, {
+      sendToFramework(context, framework, {
         type: 'INVERSE_OFFERS',
         inverse_offers: { inverse_offers: messages.slice(from, from + MAX_OFFERS_PER_EVENT) },
       });
@@ -85,14 +85,14 @@ export function discardInverseOffer(context: Context, offer: InverseOfferRecord)
 export function rescindInverseOffer(context: Context, offer: InverseOfferRecord): void {
   discardInverseOffer(context, offer);
   const framework = present(context.state.frameworks.get(offer.frameworkId), 'an inverse offer has a framework');
-  tellFramework(context, framework, {
+  sendToFramework(context, framework, {
     type: 'RESCIND_INVERSE_OFFER',
     rescind_inverse_offer: { inverse_offer_id: { value: offer.id } },
   });
 }
 
 /** Rescinds all offers and inverse offers for the agent. */
-export function rescindAllOf(context: Context, agent: AgentRecord): void {
+export function rescindAgentOffers(context: Context, agent: AgentRecord): void {
   for (const offer of agent.offers.values()) rescindOffer(context, offer);
   for (const offer of agent.inverseOffers.values()) rescindInverseOffer(context, offer);
 }

@@ -9,9 +9,9 @@ import type { AgentRecord } from '../model/agent.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import { OfferRecord } from '../model/offer.js';
 import type { Context } from '../step/context.js';
-import type { OfferEnding } from '../tell/change.js';
-import { tellFramework } from '../tell/framework.js';
-import { tell } from '../tell/tell.js';
+import type { OfferOutcome } from '../tell/change.js';
+import { sendToFramework } from '../tell/framework.js';
+import { publishChange } from '../tell/tell.js';
 import { formatOffer } from './offer-format.js';
 
 export function makeOffer(
@@ -35,7 +35,7 @@ export function makeOffer(
   agent.offers.set(id, offer);
   if (offerTimeoutMs !== undefined)
     offer.timeout = context.after(offerTimeoutMs, () => rescindOffer(context, offer, { outcome: 'EXPIRED' }));
-  tell(context, { type: 'offer-made', offer });
+  publishChange(context, { type: 'offer-made', offer });
   return offer;
 }
 
@@ -43,7 +43,7 @@ export function makeOffer(
  * Removes an offer from the master's indexes. The allocator still counts its resources as offered. A framework that was
  * at --max-offers-per-framework gets new offers at the next interval, as after a decline.
  */
-export function takeOffer(context: Context, offer: OfferRecord, ending: OfferEnding): void {
+export function removeOffer(context: Context, offer: OfferRecord, ending: OfferOutcome): void {
   const framework = present(context.state.frameworks.get(offer.frameworkId), 'an offer has a framework');
   const agent = present(context.state.agents.get(offer.agentId), 'an offer has an agent');
   assert(context.state.offers.delete(offer.id), 'the offer is outstanding');
@@ -53,7 +53,7 @@ export function takeOffer(context: Context, offer: OfferRecord, ending: OfferEnd
   context.timers.cancel(offer.timeout);
   context.timers.cancel(offer.holdCheck);
   if (context.allocator.offerEnded(framework.id)) context.allocation.requestAtInterval(context.now.monotonicMs);
-  tell(context, { type: 'offer-ended', offer, ending });
+  publishChange(context, { type: 'offer-ended', offer, ending });
 }
 
 /**
@@ -77,19 +77,19 @@ export function recoverOffered(
 /**
  * Removes an offer and recovers its resources without sending RESCIND: the framework already knows, or is disconnected.
  */
-export function discardOffer(context: Context, offer: OfferRecord, ending: OfferEnding, refuseUntilMs?: number): void {
-  takeOffer(context, offer, ending);
+export function discardOffer(context: Context, offer: OfferRecord, ending: OfferOutcome, refuseUntilMs?: number): void {
+  removeOffer(context, offer, ending);
   recoverOffered(context, offer, refuseUntilMs);
 }
 
 export function rescindOffer(
   context: Context,
   offer: OfferRecord,
-  ending: OfferEnding = { outcome: 'RESCINDED' },
+  ending: OfferOutcome = { outcome: 'RESCINDED' },
   refuseUntilMs?: number,
 ): void {
   const framework = present(context.state.frameworks.get(offer.frameworkId), 'an offer has a framework');
   discardOffer(context, offer, ending, refuseUntilMs);
   framework.count('offers/rescinded');
-  tellFramework(context, framework, { type: 'RESCIND', rescind: { offer_id: { value: offer.id } } });
+  sendToFramework(context, framework, { type: 'RESCIND', rescind: { offer_id: { value: offer.id } } });
 }

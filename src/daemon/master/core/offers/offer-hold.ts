@@ -6,7 +6,7 @@
 import type { RegistryState } from '../protocol.js';
 import type { Context } from '../step/context.js';
 
-export function holdOffers(context: Context, { agents, quotas }: RegistryState): void {
+export function pauseOffersForRecovery(context: Context, { agents, quotas }: RegistryState): void {
   const { allocatorAgentRecoveryFactor: factor, allocatorRecoveryTimeoutMs: timeoutMs } = context.config;
   const expected = quotas.size === 0 ? 0 : Math.floor(agents.size * factor);
   if (expected === 0) return;
@@ -17,7 +17,7 @@ export function holdOffers(context: Context, { agents, quotas }: RegistryState):
 }
 
 /** Resumes offers if enough agents have returned. Called after an agent is added to the allocator. */
-export function countReturn(context: Context): void {
+export function resumeOffersIfRecovered(context: Context): void {
   const { offerHold, agents } = context.state;
   if (offerHold === undefined || agents.size < offerHold.expected) return;
   context.timers.cancel(offerHold.timeout);

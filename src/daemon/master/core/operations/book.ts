@@ -14,9 +14,9 @@ import type { AgentRecord } from '../model/agent.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import { isTerminalOperation, OperationRecord, operationKey } from '../model/operation.js';
 import type { Context } from '../step/context.js';
-import { tellAgent } from '../tell/agent.js';
-import { tellOperation } from '../tell/framework.js';
-import { anticipated, settleTotal } from './totals.js';
+import { sendToAgent } from '../tell/agent.js';
+import { sendOperationUpdate } from '../tell/framework.js';
+import { applySpeculativeOperations, updateAgentTotal } from './totals.js';
 
 /**
  * Records an operation that is already applied speculatively, and sends it to the agent. `framework` is undefined for
@@ -32,22 +32,22 @@ export function startOperation(
   const framework_id = framework === undefined ? undefined : { value: framework.id };
   const agent_id = { value: agent.id };
   const latest_status: mesos.OperationStatus = { operation_id: info.id, state: 'OPERATION_PENDING', agent_id };
-  enter(
+  track(
     context,
     agent,
     new OperationRecord(agent.id, { framework_id, agent_id, info, latest_status, uuid: { value: uuid } }),
   );
   if (framework !== undefined && info.type !== undefined) countOperation(framework, info.type);
   context.outbox.log('info', 'operation sent', { agentId: agent.id, frameworkId: framework?.id, operation: info.type });
-  tellAgent(context, agent, { apply_operation: { framework_id, uuid, info } });
+  sendToAgent(context, agent, { apply_operation: { framework_id, uuid, info } });
 }
 
-function enter(context: Context, agent: AgentRecord, record: OperationRecord): void {
+function track(context: Context, agent: AgentRecord, record: OperationRecord): void {
   agent.operations.set(record.key, record);
   if (record.id !== undefined) frameworkOf(context, record)?.operations.set(record.id.value, record);
 }
 
-function forget(context: Context, record: OperationRecord): void {
+function untrack(context: Context, record: OperationRecord): void {
   const agent = context.state.agents.get(record.agentId);
   agent?.operations.delete(record.key);
   if (agent?.deactivation?.drain?.state === 'DRAINING') context.state.maybeDrained.add(agent.id);
@@ -77,13 +77,13 @@ export function handleOperationUpdate(context: Context, agent: AgentRecord, upda
     return;
   }
   context.counters.add('valid_operation_status_updates');
-  const isNews = !record.isTerminal;
+  const wasPending = !record.isTerminal;
   record.take({ ...status, operation_id: record.id, agent_id: { value: agent.id } });
-  if (isNews) settle(context, agent, record, total_resources ?? []);
+  if (wasPending) applyOutcome(context, agent, record, total_resources ?? []);
   deliver(context, agent, record);
 }
 
-function settle(
+function applyOutcome(
   context: Context,
   agent: AgentRecord,
   record: OperationRecord,
@@ -91,7 +91,7 @@ function settle(
 ): void {
   record.isAnticipated = false;
   const { state, message } = record.status;
-  countEnding(context, record.message.info, state);
+  countOperationOutcome(context, record.message.info, state);
   const fields = { agentId: agent.id, frameworkId: record.frameworkId, operation: record.message.info.type, state };
   if (state === 'OPERATION_FINISHED') context.outbox.log('debug', 'operation finished', fields);
   else context.outbox.log('warn', 'operation not carried out', { ...fields, reason: message });
@@ -101,11 +101,11 @@ function settle(
     return;
   }
   // An update without a total is a reconciliation reply. The agent reported its total just before.
-  if (reported.length > 0) settleTotal(context, agent, Resources.of(reported));
+  if (reported.length > 0) updateAgentTotal(context, agent, Resources.of(reported));
 }
 
 /** Counts an operation's final state under the Mesos metric names (docs/protocol.md#metrics). */
-export function countEnding(context: Context, { type }: mesos.Offer_Operation, state: mesos.OperationState): void {
+export function countOperationOutcome(context: Context, { type }: mesos.Offer_Operation, state: mesos.OperationState): void {
   const name = state.slice('OPERATION_'.length).toLowerCase();
   context.counters.add(`operations/${name}`);
   if (type !== undefined) context.counters.add(`operations/${type.toLowerCase()}/${name}`);
@@ -116,13 +116,13 @@ function deliver(context: Context, agent: AgentRecord, record: OperationRecord):
   const framework = frameworkOf(context, record);
   if (record.id === undefined || isOrphan(context, agent, record)) {
     acknowledge(context, agent, record.uuid, record.status);
-    forget(context, record);
+    untrack(context, record);
     return;
   }
   if (framework === undefined) return;
   framework.operations.set(record.id.value, record);
-  tellOperation(context, framework, record.status);
-  if (record.status.uuid === undefined) forget(context, record);
+  sendOperationUpdate(context, framework, record.status);
+  if (record.status.uuid === undefined) untrack(context, record);
 }
 
 /** Returns whether the operation's framework is removed or has been unknown for `ORPHAN_OPERATION_MS`. */
@@ -141,13 +141,13 @@ function acknowledge(
   { uuid }: mesos.OperationStatus,
 ): void {
   if (uuid === undefined) return;
-  tellAgent(context, agent, { acknowledge_operation: { operation_uuid, status_uuid: uuid.value } });
+  sendToAgent(context, agent, { acknowledge_operation: { operation_uuid, status_uuid: uuid.value } });
 }
 
 /** Forwards the scheduler's acknowledgement to the agent, and deletes the operation if it is terminal. */
 export function acknowledgeOperation(context: Context, agent: AgentRecord, record: OperationRecord): void {
   acknowledge(context, agent, record.uuid, record.status);
-  if (record.isTerminal) forget(context, record);
+  if (record.isTerminal) untrack(context, record);
 }
 
 // Agent re-registration, agent removal and framework removal.
@@ -155,10 +155,10 @@ export function acknowledgeOperation(context: Context, agent: AgentRecord, recor
 /**
  * Adds the reported operations that the master does not know. Their effect is part of the total that the agent reports.
  */
-export function enterReported(context: Context, agent: AgentRecord, reported: readonly mesos.Operation[]): void {
+export function addReportedOperations(context: Context, agent: AgentRecord, reported: readonly mesos.Operation[]): void {
   for (const operation of reported) {
     const known = agent.operations.get(operationKey(operation.uuid.value));
-    if (known === undefined) enter(context, agent, new OperationRecord(agent.id, operation));
+    if (known === undefined) track(context, agent, new OperationRecord(agent.id, operation));
     else if (isTerminalOperation(operation.latest_status.state)) known.isAnticipated = false;
   }
 }
@@ -174,26 +174,26 @@ export function reconcileOperations(context: Context, agent: AgentRecord, report
   for (const record of [...agent.operations.values()]) {
     if (keys.has(record.key)) continue;
     record.isAnticipated = false;
-    if (record.isTerminal) forget(context, record);
+    if (record.isTerminal) untrack(context, record);
     else missing.push({ framework_id: record.message.framework_id, uuid: record.uuid, operation_id: record.id });
   }
-  enterReported(context, agent, reported);
+  addReportedOperations(context, agent, reported);
   for (let from = 0; from < missing.length; from += MAX_OPERATIONS_PER_RECONCILE) {
     const operations = missing.slice(from, from + MAX_OPERATIONS_PER_RECONCILE);
-    tellAgent(context, agent, { reconcile_operations: { operations } });
+    sendToAgent(context, agent, { reconcile_operations: { operations } });
   }
 }
 
 /** Returns the agent's `reported` total with its pending operations applied. */
 export function totalWithOperations(agent: AgentRecord, reported: Resources): Resources {
-  return anticipated(reported, agent.operations.values());
+  return applySpeculativeOperations(reported, agent.operations.values());
 }
 
 /**
  * Deletes the operations of a departing agent. Frameworks get one update per pending operation, which needs no
  * acknowledgement.
  */
-export function endOperations(
+export function terminateAgentOperations(
   context: Context,
   agent: AgentRecord,
   state: 'OPERATION_UNREACHABLE' | 'OPERATION_GONE_BY_OPERATOR',
@@ -201,12 +201,12 @@ export function endOperations(
 ): void {
   for (const record of [...agent.operations.values()]) {
     const framework = frameworkOf(context, record);
-    forget(context, record);
+    untrack(context, record);
     if (record.isTerminal) continue;
-    countEnding(context, record.message.info, state);
+    countOperationOutcome(context, record.message.info, state);
     if (record.id === undefined || framework === undefined) continue;
     const agent_id = { value: agent.id };
-    tellOperation(context, framework, { operation_id: record.id, state, message, agent_id });
+    sendOperationUpdate(context, framework, { operation_id: record.id, state, message, agent_id });
   }
 }
 
@@ -216,7 +216,7 @@ export function abandonOperations(context: Context, framework: FrameworkRecord):
     if (!record.isTerminal) continue;
     const agent = context.state.agents.get(record.agentId);
     if (agent !== undefined) acknowledge(context, agent, record.uuid, record.status);
-    forget(context, record);
+    untrack(context, record);
   }
   framework.operations.clear();
 }

@@ -9,16 +9,16 @@ import type { AgentRecord } from '../model/agent.js';
 import type { OperationRecord } from '../model/operation.js';
 import { rescindOffer } from '../offers/offer-book.js';
 import type { Context } from '../step/context.js';
-import { tell } from '../tell/tell.js';
+import { publishChange } from '../tell/tell.js';
 
 /** Updates the agent's total from the resources that it has `reported`. */
-export function settleTotal(context: Context, agent: AgentRecord, reported: Resources): void {
-  const total = anticipated(reported, agent.operations.values());
+export function updateAgentTotal(context: Context, agent: AgentRecord, reported: Resources): void {
+  const total = applySpeculativeOperations(reported, agent.operations.values());
   if (total.equals(agent.total)) return;
   agent.setTotal(total);
   context.allocator.updateAgent(agent.id, { total });
   rescindExcess(context, agent);
-  tell(context, { type: 'agent-changed', agentId: agent.id, reason: 'CHANGED' });
+  publishChange(context, { type: 'agent-changed', agentId: agent.id, reason: 'CHANGED' });
   context.allocation.requestNow(context.now.monotonicMs, agent.id);
 }
 
@@ -33,7 +33,7 @@ function rescindExcess(context: Context, agent: AgentRecord): void {
 }
 
 /** Applies the speculative operations to `reported`, skipping those that no longer apply. */
-export function anticipated(reported: Resources, operations: Iterable<OperationRecord>): Resources {
+export function applySpeculativeOperations(reported: Resources, operations: Iterable<OperationRecord>): Resources {
   let total = reported;
   for (const { isAnticipated, message } of operations) {
     if (!isAnticipated) continue;
@@ -49,6 +49,6 @@ export function anticipated(reported: Resources, operations: Iterable<OperationR
  */
 export function convertTotal(context: Context, agent: AgentRecord, from: Resources, to: Resources): void {
   const { total } = agent;
-  agent.setTotal(total.subtract(from.unallocated()).add(to.unallocated().describedAs(total)));
-  tell(context, { type: 'agent-changed', agentId: agent.id, reason: 'CHANGED' });
+  agent.setTotal(total.subtract(from.unallocated()).add(to.unallocated().withDiskInfoFrom(total)));
+  publishChange(context, { type: 'agent-changed', agentId: agent.id, reason: 'CHANGED' });
 }

@@ -13,9 +13,9 @@ import { markGone as makeGone } from '../agents/gone.js';
 import { findMachineOf } from '../model/machine-id.js';
 import { machineName } from '../model/maintenance-plan.js';
 import type { RequestId } from '../protocol.js';
-import { type Complaint, changeInTurn, complaintOf } from '../registry/change-in-turn.js';
+import { type CallError, enqueueRegistryChange, asBadRequest } from '../registry/change-in-turn.js';
 import type { Context } from '../step/context.js';
-import { agentTurn } from '../step/turns.js';
+import { agentQueueKey } from '../step/turns.js';
 
 export function markAgentGone(context: Context, requestId: RequestId, agentId: string): void {
   if (context.state.goneAgents.has(agentId)) {
@@ -27,7 +27,7 @@ export function markAgentGone(context: Context, requestId: RequestId, agentId: s
     context.outbox.refuse(requestId, error.status, error.rejection);
     return;
   }
-  if (context.turns.isBusy(agentTurn(agentId))) {
+  if (context.turns.isBusy(agentQueueKey(agentId))) {
     const message = `another change of agent '${agentId}' is under way: try again`;
     context.outbox.refuseUnavailable(requestId, message);
     return;
@@ -48,7 +48,7 @@ export function drainAgent(context: Context, requestId: RequestId, call: master.
   change(context, requestId, {
     agentId: agent_id.value,
     operation: { drain_agent: { agent_id, config } },
-    objection: () => drainObjection(context, agent_id.value),
+    objection: () => validateDrain(context, agent_id.value),
     apply: () => {
       context.outbox.log('info', 'agent drains', { agentId: agent_id.value, markGone: mark_gone === true });
       deactivate(context, agent_id.value, { drain: { state: 'DRAINING', config } });
@@ -61,15 +61,15 @@ export function checkAgentChange(
   context: Context,
   type: 'DEACTIVATE_AGENT' | 'DRAIN_AGENT' | 'REACTIVATE_AGENT',
   agentId: string,
-): Complaint | undefined {
+): CallError | undefined {
   if (context.state.markingGone.has(agentId)) return beingMarkedGone(agentId);
-  if (!isKnown(context, agentId)) return complaintOf(unknownAgent(agentId));
+  if (!isKnown(context, agentId)) return asBadRequest(unknownAgent(agentId));
   if (type === 'DEACTIVATE_AGENT') return undefined;
-  return complaintOf((type === 'DRAIN_AGENT' ? drainObjection : validateReactivation)(context, agentId));
+  return asBadRequest((type === 'DRAIN_AGENT' ? validateDrain : validateReactivation)(context, agentId));
 }
 
 /** Returns the error with which MARK_AGENT_GONE would be refused now. */
-export function checkMarkGone(context: Context, agentId: string): Complaint | undefined {
+export function checkMarkGone(context: Context, agentId: string): CallError | undefined {
   if (context.state.goneAgents.has(agentId) || isKnown(context, agentId)) return undefined;
   return { status: 404, rejection: reject('not-found', `Agent '${agentId}' not found`) };
 }
@@ -125,15 +125,15 @@ function change(context: Context, requestId: RequestId, { agentId, objection, ..
     context.outbox.refuse(requestId, status, rejection);
     return;
   }
-  changeInTurn(context, requestId, {
+  enqueueRegistryChange(context, requestId, {
     ...wanted,
-    turn: agentTurn(agentId),
+    turn: agentQueueKey(agentId),
     of: `agent '${agentId}'`,
-    objection: () => complaintOf(isKnown(context, agentId) ? objection() : unknownAgent(agentId)),
+    objection: () => asBadRequest(isKnown(context, agentId) ? objection() : unknownAgent(agentId)),
   });
 }
 
-function drainObjection(context: Context, agentId: string): Rejection | undefined {
+function validateDrain(context: Context, agentId: string): Rejection | undefined {
   const { agents, recoveredAgents, lostAgents, machines } = context.state;
   const agent = agents.get(agentId);
   const lost = lostAgents.get(agentId);
@@ -153,7 +153,7 @@ function isKnown({ state }: Context, agentId: string): boolean {
   return state.agents.has(agentId) || state.recoveredAgents.has(agentId) || state.unreachableAgents.has(agentId);
 }
 
-function beingMarkedGone(agentId: string): Complaint {
+function beingMarkedGone(agentId: string): CallError {
   return { status: 409, rejection: reject('conflict', `Agent '${agentId}' is being marked gone`) };
 }
 

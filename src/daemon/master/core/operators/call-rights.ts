@@ -8,11 +8,11 @@ import type { MesosActionName } from '../../../../security/rules/actions.js';
 import type * as master from '../../../../wire/gen/master.js';
 import type { FrameworkScope, TaskView } from '../model/view.js';
 import type { Context } from '../step/context.js';
-import { type Asked, frameworkObject, mayAll } from '../validation/rights.js';
+import { type RequiredPermission, frameworkObject, hasAllPermissions } from '../validation/rights.js';
 
-export function mayCall(context: Context, caller: Caller, call: master.Call): boolean {
-  const asked = askedBy(context, call);
-  return asked !== undefined && mayAll(context.approver, caller, asked);
+export function isOperatorCallAllowed(context: Context, caller: Caller, call: master.Call): boolean {
+  const required = requiredPermissions(context, call);
+  return required !== undefined && hasAllPermissions(context.approver, caller, required);
 }
 
 /** Returns whether the caller may kill or resize a task of the framework. The task's own role decides; without a task, any role of the framework does. */
@@ -27,14 +27,14 @@ export function mayStopTask(
   return task === undefined ? mayIn(undefined) || [...scope.roles].some(mayIn) : mayIn(task.resources.allocationRole);
 }
 
-function tearingDown(scope: FrameworkScope): Asked {
+function tearingDown(scope: FrameworkScope): RequiredPermission {
   const object = frameworkObject(scope, scope.info.principal ?? '');
   // The framework of apps and jobs serves all teams, whichever roles it has at the moment.
   return ['teardown_frameworks', object.owner === SERVICES_PRINCIPAL ? { ...object, roles: undefined } : object];
 }
 
 /** Returns the permissions that a call requires. Undefined for an unlisted call type, which is denied. */
-function askedBy({ state }: Context, call: master.Call): readonly Asked[] | undefined {
+function requiredPermissions({ state }: Context, call: master.Call): readonly RequiredPermission[] | undefined {
   switch (call.type) {
     case 'TEARDOWN': {
       const scope = state.frameworks.get(call.teardown?.framework_id.value ?? '')?.scope;
@@ -69,7 +69,7 @@ function askedBy({ state }: Context, call: master.Call): readonly Asked[] | unde
 
 function ofRoles(
   action: MesosActionName,
-  things: readonly { readonly role?: string | undefined }[] = [],
-): readonly Asked[] {
-  return things.map(({ role }) => [action, { value: role }]);
+  items: readonly { readonly role?: string | undefined }[] = [],
+): readonly RequiredPermission[] {
+  return items.map(({ role }) => [action, { value: role }]);
 }

@@ -12,7 +12,7 @@ import { removeQuota, setQuota, updateQuota } from '../registry/quota.js';
 import { updateWeights } from '../registry/weights.js';
 import type { Context } from '../step/context.js';
 import { deactivateAgent, drainAgent, markAgentGone, reactivateAgent } from './agent-calls.js';
-import { mayCall } from './call-rights.js';
+import { isOperatorCallAllowed } from './call-rights.js';
 import { changeResources, resourceCallOf } from './resource-calls.js';
 
 type CallEvent = Extract<MasterEvent, { kind: 'operator-call' }>;
@@ -25,7 +25,7 @@ export function handleOperatorCall(context: Context, { requestId, caller, call }
       ? handlerOf(context, requestId, call)
       : () => changeResources(context, requestId, resources, caller);
   if (handle !== undefined) {
-    if (resources !== undefined || mayCall(context, caller, call)) handle();
+    if (resources !== undefined || isOperatorCallAllowed(context, caller, call)) handle();
     else context.outbox.refuse(requestId, 403, FORBIDDEN);
     return;
   }

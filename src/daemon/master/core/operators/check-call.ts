@@ -7,40 +7,40 @@ import type { Caller } from '../../../../security/caller.js';
 import { FORBIDDEN } from '../../../../security/rules/approver.js';
 import type * as master from '../../../../wire/gen/master.js';
 import type { RequestId } from '../protocol.js';
-import { type Complaint, complaintOf } from '../registry/change-in-turn.js';
-import { maintenanceObjection } from '../registry/maintenance.js';
-import { quotaObjection } from '../registry/quota.js';
+import { type CallError, asBadRequest } from '../registry/change-in-turn.js';
+import { validateMaintenanceChange } from '../registry/maintenance.js';
+import { validateQuotaUpdate } from '../registry/quota.js';
 import type { Context } from '../step/context.js';
 import { checkAgentChange, checkMarkGone } from './agent-calls.js';
-import { mayCall } from './call-rights.js';
+import { isOperatorCallAllowed } from './call-rights.js';
 
 /** Responds with the result that `call` would have now. `call` has passed schema validation. */
 export function checkCall(context: Context, requestId: RequestId, caller: Caller, call: master.Call): void {
-  const verdict = verdictOn(context, call);
-  if (verdict?.status !== 501 && !mayCall(context, caller, call)) {
+  const error = validateCall(context, call);
+  if (error?.status !== 501 && !isOperatorCallAllowed(context, caller, call)) {
     context.outbox.refuse(requestId, 403, FORBIDDEN);
     return;
   }
-  if (verdict === undefined) context.outbox.respondExtension(requestId, { type: 'CHECK' });
-  else context.outbox.refuse(requestId, verdict.status, verdict.rejection);
+  if (error === undefined) context.outbox.respondExtension(requestId, { type: 'CHECK' });
+  else context.outbox.refuse(requestId, error.status, error.rejection);
 }
 
 /** Returns the error that the call would get, or undefined if it would succeed. */
-function verdictOn(context: Context, call: master.Call): Complaint | undefined {
+function validateCall(context: Context, call: master.Call): CallError | undefined {
   switch (call.type) {
     case 'UPDATE_QUOTA':
-      return complaintOf(call.update_quota && quotaObjection(context, call.update_quota));
+      return asBadRequest(call.update_quota && validateQuotaUpdate(context, call.update_quota));
     case 'UPDATE_MAINTENANCE_SCHEDULE': {
       const schedule = call.update_maintenance_schedule?.schedule ?? {};
-      return complaintOf(maintenanceObjection(context, { update_schedule: { schedule } }));
+      return asBadRequest(validateMaintenanceChange(context, { update_schedule: { schedule } }));
     }
     case 'START_MAINTENANCE': {
       const machine_ids = call.start_maintenance?.machines;
-      return complaintOf(maintenanceObjection(context, { start_maintenance: { machine_ids } }));
+      return asBadRequest(validateMaintenanceChange(context, { start_maintenance: { machine_ids } }));
     }
     case 'STOP_MAINTENANCE': {
       const machine_ids = call.stop_maintenance?.machines;
-      return complaintOf(maintenanceObjection(context, { stop_maintenance: { machine_ids } }));
+      return asBadRequest(validateMaintenanceChange(context, { stop_maintenance: { machine_ids } }));
     }
     case 'DRAIN_AGENT':
       return call.drain_agent && checkAgentChange(context, call.type, call.drain_agent.agent_id.value);
@@ -54,7 +54,7 @@ function verdictOn(context: Context, call: master.Call): Complaint | undefined {
       const id = call.teardown?.framework_id.value ?? '';
       return context.state.frameworks.has(id)
         ? undefined
-        : complaintOf(reject('invalid', `No framework found with specified ID: '${id}'`));
+        : asBadRequest(reject('invalid', `No framework found with specified ID: '${id}'`));
     }
     default: {
       const message = `calls of type ${call.type ?? 'UNKNOWN'} cannot be checked`;

@@ -7,10 +7,10 @@ import { isRejection } from '../../../../base/rejection.js';
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import type { TaskRecord } from '../model/task.js';
 import type { MasterEvent } from '../protocol.js';
-import { taskPicture } from '../read/extension.js';
+import { toApiTask } from '../read/extension.js';
 import { killLiveTask } from '../schedulers/task-calls.js';
 import type { Context } from '../step/context.js';
-import { findLiveTask, statusOf } from './live-task.js';
+import { findLiveTask, httpStatusOf } from './live-task.js';
 
 type CallEvent = Extract<MasterEvent, { kind: 'extension-call' }>;
 
@@ -18,12 +18,12 @@ export function killTask(context: Context, event: CallEvent, call: api.Call_Kill
   const { requestId } = event;
   const task = findLiveTask(context, event.caller, call, 'killed');
   if (isRejection(task)) {
-    context.outbox.refuse(requestId, statusOf(task), task);
+    context.outbox.refuse(requestId, httpStatusOf(task), task);
     return;
   }
-  const isAway = context.state.agents.get(task.agentId)?.connected !== true;
+  const isDisconnected = context.state.agents.get(task.agentId)?.connected !== true;
   if (call.dry_run !== true) kill(context, event, task, call);
-  const kill_task: api.Response_KillTask = { task: taskPicture(task), waits_for_agent: isAway ? true : undefined };
+  const kill_task: api.Response_KillTask = { task: toApiTask(task), waits_for_agent: isDisconnected ? true : undefined };
   context.outbox.respondExtension(requestId, { type: 'KILL_TASK', kill_task });
 }
 

@@ -11,12 +11,12 @@ import type { TaskRecord } from '../model/task.js';
 import type { Context } from '../step/context.js';
 import { mayStopTask } from './call-rights.js';
 
-type Asked = Pick<api.Call_KillTask, 'task_id' | 'framework_id'>;
-type Wanted = 'killed' | 'resized';
+type TaskReference = Pick<api.Call_KillTask, 'task_id' | 'framework_id'>;
+type TaskAction = 'killed' | 'resized';
 
 const STATUS: Readonly<Partial<Record<RejectionCode, 403 | 404>>> = { forbidden: 403, 'not-found': 404 };
 
-export function statusOf({ code }: Rejection): 403 | 404 | 409 {
+export function httpStatusOf({ code }: Rejection): 403 | 404 | 409 {
   return STATUS[code] ?? 409;
 }
 
@@ -24,8 +24,8 @@ export function statusOf({ code }: Rejection): 403 | 404 | 409 {
 export function findLiveTask(
   context: Context,
   caller: Caller,
-  { task_id, framework_id }: Asked,
-  wanted: Wanted,
+  { task_id, framework_id }: TaskReference,
+  wanted: TaskAction,
 ): TaskRecord | Rejection {
   const { frameworks, completedFrameworks } = context.state;
   const taskId = task_id.value;
@@ -35,16 +35,16 @@ export function findLiveTask(
     const framework = frameworks.get(framework_id.value) ?? completedFrameworks.get(framework_id.value);
     if (framework === undefined) return reject('not-found', `framework '${framework_id.value}' is not known`);
     if (!isTheirs(framework)) return FORBIDDEN;
-    return liveTaskOf(framework, taskId) ?? whyNot([framework], taskId, wanted);
+    return liveTaskOf(framework, taskId) ?? explainNotLive([framework], taskId, wanted);
   }
   const running = [...frameworks.values()].filter((framework) => liveTaskOf(framework, taskId) !== undefined);
   const live = running.filter(isTheirs);
   const [only, ...others] = live;
   if (only === undefined && running.length > 0) return FORBIDDEN;
   if (only === undefined)
-    return whyNot([...frameworks.values(), ...completedFrameworks.values()].filter(isTheirs), taskId, wanted);
+    return explainNotLive([...frameworks.values(), ...completedFrameworks.values()].filter(isTheirs), taskId, wanted);
   if (others.length > 0) return severalFrameworks(live, taskId);
-  return liveTaskOf(only, taskId) ?? whyNot([only], taskId, wanted);
+  return liveTaskOf(only, taskId) ?? explainNotLive([only], taskId, wanted);
 }
 
 function anyTaskOf(
@@ -70,13 +70,13 @@ function severalFrameworks(frameworks: readonly FrameworkRecord[], taskId: strin
 }
 
 /** Explains why there is no live task with this id: it is terminal, unreachable or unknown. */
-function whyNot(frameworks: readonly FrameworkRecord[], taskId: string, wanted: Wanted): Rejection {
+function explainNotLive(frameworks: readonly FrameworkRecord[], taskId: string, wanted: TaskAction): Rejection {
   for (const framework of frameworks) {
     const lost = framework.unreachableTasks.get(taskId);
     const task = lost ?? framework.tasks.get(taskId);
     if (task === undefined) continue;
     if (framework.removing) return reject('conflict', `framework '${framework.id}' is being removed with its tasks`);
-    return lost === undefined ? ended(task) : outOfReach(lost, wanted);
+    return lost === undefined ? ended(task) : unreachableError(lost, wanted);
   }
   for (const framework of frameworks) {
     const task = framework.completedTasks.find(taskId);
@@ -89,7 +89,7 @@ function whyNot(frameworks: readonly FrameworkRecord[], taskId: string, wanted: 
  * Builds the rejection for a task on an unreachable agent. It may still be running, whichever state its framework was
  * sent.
  */
-function outOfReach(task: TaskRecord, wanted: Wanted): Rejection {
+function unreachableError(task: TaskRecord, wanted: TaskAction): Rejection {
   return reject(
     'conflict',
     `task '${task.id}' is on agent '${task.agentId}', which is unreachable: it can be ${wanted} when the agent returns`,

@@ -7,21 +7,21 @@ import { present } from '../../../../base/assert.js';
 import { randomUuidBytes } from '../../../../base/random.js';
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
 import { formatExactAmounts } from '../../../../offers/resources/amount-text.js';
-import { type Amounts, resized } from '../../../../offers/resources/resize.js';
+import { type Amounts, resizeResources } from '../../../../offers/resources/resize.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
 import type { Caller } from '../../../../security/caller.js';
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
-import { isBeingResized, resizeAnswer } from '../agents/resizes.js';
+import { isBeingResized, resizeResponse } from '../agents/resizes.js';
 import type { AgentLink, AgentRecord } from '../model/agent.js';
 import { operationKey } from '../model/operation.js';
 import type { TaskRecord } from '../model/task.js';
-import { giveUp, overlaps } from '../offers/give-up.js';
+import { rescindWithFilter, resourcesOverlap } from '../offers/give-up.js';
 import type { MasterEvent, RequestId } from '../protocol.js';
-import { quotaComplaint, rescindForQuota } from '../registry/quota-room.js';
+import { validateQuotaIncrease, rescindForQuota } from '../registry/quota-room.js';
 import type { Context } from '../step/context.js';
 import { resizeTask } from '../tasks/tasks.js';
-import { tellAgent } from '../tell/agent.js';
-import { findLiveTask, statusOf } from './live-task.js';
+import { sendToAgent } from '../tell/agent.js';
+import { findLiveTask, httpStatusOf } from './live-task.js';
 
 type CallEvent = Extract<MasterEvent, { kind: 'extension-call' }>;
 
@@ -35,31 +35,31 @@ interface Change {
 }
 
 export function handleResizeTask(context: Context, event: CallEvent, call: api.Call_ResizeTask): void {
-  const change = judge(context, event.caller, call);
-  if (isRejection(change)) context.outbox.refuse(event.requestId, statusOf(change), change);
-  else if (change.isTrial) tryOut(context, event, change);
+  const change = planResize(context, event.caller, call);
+  if (isRejection(change)) context.outbox.refuse(event.requestId, httpStatusOf(change), change);
+  else if (change.isTrial) dryRun(context, event, change);
   else begin(context, event, change);
 }
 
 /** Performs a dry run. A memory reduction goes to the agent, because only the agent knows how much is in use. */
-function tryOut(context: Context, { requestId }: CallEvent, change: Change): void {
+function dryRun(context: Context, { requestId }: CallEvent, change: Change): void {
   const { after, task } = change;
   const before = task.resources;
-  if (after.scalarMilli('mem') < before.scalarMilli('mem')) tellToResize(context, requestId, change, before);
-  else context.outbox.respondExtension(requestId, resizeAnswer({ task, before }, after));
+  if (after.scalarMilli('mem') < before.scalarMilli('mem')) sendResize(context, requestId, change, before);
+  else context.outbox.respondExtension(requestId, resizeResponse({ task, before }, after));
 }
 
-function judge(context: Context, caller: Caller, call: api.Call_ResizeTask): Change | Rejection {
+function planResize(context: Context, caller: Caller, call: api.Call_ResizeTask): Change | Rejection {
   const task = findLiveTask(context, caller, call, 'resized');
   if (isRejection(task)) return task;
   const agent = present(context.state.agents.get(task.agentId), 'a live task has an agent');
-  const complaint = stateComplaint(task, agent) ?? limitComplaint(task, wantedOf(call));
-  if (complaint !== undefined) return reject('conflict', complaint);
+  const error = validateState(task, agent) ?? validateLimits(task, wantedOf(call));
+  if (error !== undefined) return reject('conflict', error);
   if (agent.link === undefined)
     return reject('conflict', `agent '${agent.id}' is not connected: try again when it is back`);
-  const after = resized(task.resources, wantedOf(call), agent.unused());
+  const after = resizeResources(task.resources, wantedOf(call), agent.unused());
   if (isRejection(after)) return reject(after.code, `agent '${agent.id}' (${agent.info.hostname}): ${after.message}`);
-  const refused = quotaComplaint(context, after.subtract(task.resources));
+  const refused = validateQuotaIncrease(context, after.subtract(task.resources));
   return refused === undefined
     ? { task, agent, link: agent.link, after, isTrial: call.dry_run === true }
     : reject('conflict', refused);
@@ -72,7 +72,7 @@ function wantedOf({ cpus, mem_mb }: api.Call_ResizeTask): Amounts {
   ]);
 }
 
-function stateComplaint(task: TaskRecord, agent: AgentRecord): string | undefined {
+function validateState(task: TaskRecord, agent: AgentRecord): string | undefined {
   if (task.state !== 'TASK_RUNNING') return `task '${task.id}' is ${task.state}: it can be resized while it runs`;
   if (isBeingResized(agent, task)) return `task '${task.id}' is being resized already`;
   if (agent.resizesTasks) return undefined;
@@ -81,12 +81,12 @@ function stateComplaint(task: TaskRecord, agent: AgentRecord): string | undefine
 }
 
 /** Returns an error message if the new size exceeds the task's limits, which a resize does not change. */
-function limitComplaint({ id, message }: TaskRecord, wanted: Amounts): string | undefined {
+function validateLimits({ id, message }: TaskRecord, wanted: Amounts): string | undefined {
   for (const [name, amount] of wanted) {
     const limit = message.limits?.[name]?.value;
     if (limit === undefined || amount <= limit) continue;
-    const [asked, most] = formatExactAmounts(name, amount, limit);
-    return `task '${id}' has a limit of ${most} ${name}, which is less than ${asked}`;
+    const [asked, max] = formatExactAmounts(name, amount, limit);
+    return `task '${id}' has a limit of ${max} ${name}, which is less than ${asked}`;
   }
   return undefined;
 }
@@ -97,14 +97,14 @@ function begin(context: Context, { caller, requestId }: CallEvent, change: Chang
   const framework = present(context.state.frameworks.get(task.frameworkId), 'a live task has a framework');
   const fields = { frameworkId: framework.id, taskId: task.id, agentId: agent.id, principal: caller.principal };
   context.outbox.log('info', 'operator resizes task', { ...fields, from: before.toString(), to: after.toString() });
-  takeBack(context, agent, after.subtract(before).unallocated());
+  reclaimOffers(context, agent, after.subtract(before).unallocated());
   resizeTask(context, framework, task, before.union(after));
   rescindForQuota(context, after.subtract(before));
-  tellToResize(context, requestId, change, before);
+  sendResize(context, requestId, change, before);
 }
 
 /** Sends the resize request to the agent. `handleTaskResized` handles the response. */
-function tellToResize(
+function sendResize(
   context: Context,
   requestId: RequestId,
   { after, agent, isTrial, link, task }: Change,
@@ -114,13 +114,13 @@ function tellToResize(
   agent.resizes.set(operationKey(uuid), { requestId, task, before, link, trial: isTrial ? after : undefined });
   const { framework_id, task_id } = task.message;
   const dry_run = isTrial || undefined;
-  tellAgent(context, agent, { resize_task: { framework_id, task_id, uuid, resources: after.toWire(), dry_run } });
+  sendToAgent(context, agent, { resize_task: { framework_id, task_id, uuid, resources: after.toWire(), dry_run } });
 }
 
 /** Rescinds overlapping offers until `needed` is free. */
-function takeBack(context: Context, agent: AgentRecord, needed: Resources): void {
+function reclaimOffers(context: Context, agent: AgentRecord, needed: Resources): void {
   for (const offer of [...agent.offers.values()]) {
     if (agent.unused().subtract(agent.offered().unallocated()).contains(needed)) return;
-    if (overlaps(offer.resources, needed)) giveUp(context, offer);
+    if (resourcesOverlap(offer.resources, needed)) rescindWithFilter(context, offer);
   }
 }

@@ -12,14 +12,14 @@ import { FORBIDDEN } from '../../../../security/rules/approver.js';
 import type * as master from '../../../../wire/gen/master.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { AgentRecord } from '../model/agent.js';
-import { giveUp, overlaps } from '../offers/give-up.js';
+import { rescindWithFilter, resourcesOverlap } from '../offers/give-up.js';
 import { startOperation } from '../operations/book.js';
 import { convertTotal } from '../operations/totals.js';
 import type { RequestId } from '../protocol.js';
 import type { Context } from '../step/context.js';
-import { admittedConversion } from '../validation/operation.js';
-import { preparedOperation } from '../validation/preparation.js';
-import { operationComplaint } from '../validation/rights.js';
+import { validatedConversion } from '../validation/operation.js';
+import { normalizeOperation } from '../validation/preparation.js';
+import { authorizeOperation } from '../validation/rights.js';
 
 export interface ResourceCall {
   readonly agentId: string;
@@ -68,12 +68,12 @@ export function changeResources(
   caller: Caller,
 ): void {
   const agent = context.state.agents.get(agentId);
-  const refusal =
+  const rejection =
     agent === undefined
       ? reject('invalid', `No agent found with specified ID: '${agentId}'`)
       : convert(context, agent, operation, caller);
-  if (refusal === undefined) context.outbox.respond(requestId, 202);
-  else context.outbox.refuse(requestId, STATUS[refusal.code] ?? 400, refusal);
+  if (rejection === undefined) context.outbox.respond(requestId, 202);
+  else context.outbox.refuse(requestId, STATUS[rejection.code] ?? 400, rejection);
 }
 
 const STATUS: Readonly<Partial<Record<RejectionCode, 403 | 409 | 503>>> = {
@@ -91,11 +91,11 @@ function convert(
 ): Rejection | undefined {
   if (resourcesIn(operation).some(({ allocation_info }) => allocation_info !== undefined))
     return reject('invalid', "resources of operator calls carry no 'allocation_info'");
-  const info = preparedOperation(operation, undefined);
+  const info = normalizeOperation(operation, undefined);
   if (isRejection(info)) return invalidOperation(agent, operation, info);
-  if (operationComplaint(context.approver, caller, info) !== undefined) return FORBIDDEN;
+  if (authorizeOperation(context.approver, caller, info) !== undefined) return FORBIDDEN;
   const { roles } = context.config;
-  const conversion = admittedConversion({ agent, framework: undefined, principal: caller.principal, roles }, info);
+  const conversion = validatedConversion({ agent, framework: undefined, principal: caller.principal, roles }, info);
   if (isRejection(conversion)) return invalidOperation(agent, operation, conversion);
   if (agent.link === undefined)
     return reject('conflict', `agent '${agent.id}' is not connected: try again when it is back`);
@@ -130,7 +130,7 @@ function takeAvailable(
   rescindSharers(context, agent, consumed);
   for (const offer of [...agent.offers.values()]) {
     if (context.allocator.updateAvailable(agent.id, consumed, converted) === undefined) return undefined;
-    if (overlaps(offer.resources, consumed)) giveUp(context, offer);
+    if (resourcesOverlap(offer.resources, consumed)) rescindWithFilter(context, offer);
   }
   return context.allocator.updateAvailable(agent.id, consumed, converted);
 }
@@ -142,5 +142,5 @@ function takeAvailable(
 function rescindSharers(context: Context, agent: AgentRecord, consumed: Resources): void {
   const shared = consumed.shared();
   if (shared.isEmpty) return;
-  for (const offer of [...agent.offers.values()]) if (overlaps(offer.resources, shared)) giveUp(context, offer);
+  for (const offer of [...agent.offers.values()]) if (resourcesOverlap(offer.resources, shared)) rescindWithFilter(context, offer);
 }

@@ -7,7 +7,7 @@ import type { ConnectionId, MasterEvent } from '../protocol.js';
 import type { Context } from '../step/context.js';
 import { nextPeriodMs } from '../step/periodic.js';
 import type { HeartbeatRound } from '../step/state.js';
-import { Eyes } from '../validation/eyes.js';
+import { ViewAuthorizer } from '../validation/eyes.js';
 import { seesEverything } from '../validation/rights.js';
 
 type SubscribeEvent = Extract<MasterEvent, { kind: 'operator-subscribe' }>;
@@ -27,7 +27,7 @@ export function handleOperatorSubscribe(context: Context, { requestId, connectio
  * Sends the initial snapshot to new subscribers. Runs at the end of a step, so the snapshot includes all changes of
  * that step.
  */
-export function welcomeOperators(context: Context): void {
+export function sendOperatorSnapshots(context: Context): void {
   const { newOperators, operatorEyes, operators } = context.state;
   for (const [connectionId, caller] of newOperators) {
     const subscribed = { heartbeat_interval_seconds: HEARTBEAT_INTERVAL_MS / 1000 };
@@ -35,7 +35,7 @@ export function welcomeOperators(context: Context): void {
     context.outbox.push({ type: 'now', kind: 'operator-snapshot', connectionId, caller, event });
     operators.set(connectionId, joinRound(context, connectionId));
     if (!seesEverything(context.approver, caller))
-      operatorEyes.set(connectionId, new Eyes(context.approver, caller, context.state));
+      operatorEyes.set(connectionId, new ViewAuthorizer(context.approver, caller, context.state));
     heartbeat(context, [connectionId]);
   }
   newOperators.clear();

@@ -2,7 +2,7 @@
  * Supplies the offer explainer (`why`) with what the allocator does not know: disconnected agents and frameworks,
  * deactivations, maintenance and outstanding offers. Read-only, and computed on demand.
  */
-import type { AbsentAgent, AgentTrouble, ClusterFacts } from '../../../../offers/explain/answer.js';
+import type { AbsentAgent, AgentBlocker, ExplainMasterState } from '../../../../offers/explain/answer.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { int64ToNumber } from '../../../../wire/int64.js';
 import { isDetachedLaunch } from '../../../../wire/launch-label.js';
@@ -11,7 +11,7 @@ import type { AgentView, MasterView } from '../model/view.js';
 
 const NANOS_PER_MS = 1e6;
 
-export function clusterFactsOf(view: MasterView): ClusterFacts {
+export function explainContextOf(view: MasterView): ExplainMasterState {
   const frameworkOf = (id: string) => view.frameworks.get(id) ?? view.completedFrameworks.get(id);
   return {
     findFrameworkName: (id) => frameworkOf(id)?.info.name,
@@ -25,7 +25,7 @@ export function clusterFactsOf(view: MasterView): ClusterFacts {
     },
     findAgentTrouble: (id) => {
       const agent = view.agents.get(id);
-      return agent === undefined ? undefined : troubleOf(agent);
+      return agent === undefined ? undefined : unavailabilityOf(agent);
     },
     canHoldLimits: (id) =>
       view.agents.get(id)?.capabilities.some(({ type }) => type === 'TASK_RESOURCE_LIMITS') === true,
@@ -39,7 +39,7 @@ export function clusterFactsOf(view: MasterView): ClusterFacts {
   };
 }
 
-function troubleOf(agent: AgentView): AgentTrouble | undefined {
+function unavailabilityOf(agent: AgentView): AgentBlocker | undefined {
   const { connected, machine, deactivation, connectionSinceUnixMs } = agent;
   if (!connected) return { code: 'UNREACHABLE', state: 'DISCONNECTED', sinceUnixMs: connectionSinceUnixMs };
   if (machine?.mode === 'DOWN') return maintenanceOf(machine);
@@ -56,25 +56,25 @@ function troubleOf(agent: AgentView): AgentTrouble | undefined {
  * Yields recovered and unreachable agents, and the machines that have no agent because they are down for maintenance.
  */
 function* absentAgents(view: MasterView): Generator<AbsentAgent, void> {
-  const told = new Set<mesos.MachineInfo>();
-  for (const away of agentsAway(view)) {
+  const reported = new Set<mesos.MachineInfo>();
+  for (const away of missingAgents(view)) {
     const machine = findMachineOf(view.machines, away.hostname ?? '', away.ip ?? '');
     if (machine?.mode !== 'DOWN') {
       yield away;
       continue;
     }
-    told.add(machine);
+    reported.add(machine);
     yield { id: away.id, hostname: away.hostname, ...maintenanceOf(machine) };
   }
-  for (const { machine } of view.agents.values()) if (machine?.mode === 'DOWN') told.add(machine);
+  for (const { machine } of view.agents.values()) if (machine?.mode === 'DOWN') reported.add(machine);
   for (const machine of view.machines.values()) {
-    if (machine.mode !== 'DOWN' || told.has(machine)) continue;
+    if (machine.mode !== 'DOWN' || reported.has(machine)) continue;
     const { hostname, ip } = machine.id;
     yield { id: hostname ?? ip ?? '', hostname: hostname ?? ip, ...maintenanceOf(machine) };
   }
 }
 
-function* agentsAway(view: MasterView): Generator<AbsentAgent & { readonly ip: string | undefined }, void> {
+function* missingAgents(view: MasterView): Generator<AbsentAgent & { readonly ip: string | undefined }, void> {
   const code = 'UNREACHABLE';
   for (const [id, { hostname }] of view.recoveredAgents)
     yield { id, hostname, ip: undefined, code, state: 'RECOVERED', sinceUnixMs: view.electedAtUnixMs };
@@ -85,7 +85,7 @@ function* agentsAway(view: MasterView): Generator<AbsentAgent & { readonly ip: s
   }
 }
 
-function maintenanceOf({ unavailability }: mesos.MachineInfo): AgentTrouble {
+function maintenanceOf({ unavailability }: mesos.MachineInfo): AgentBlocker {
   const { start, duration } = unavailability ?? {};
   const sinceUnixMs = start === undefined ? undefined : int64ToNumber(start.nanoseconds) / NANOS_PER_MS;
   const isOpenEnded = sinceUnixMs === undefined || duration === undefined;

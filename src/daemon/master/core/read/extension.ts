@@ -3,14 +3,14 @@
  * Zero amounts are omitted, and times are Unix seconds. Source: mesoctl/api.proto.
  */
 import { FIRST_RELEASE } from '../../../../base/release.js';
-import type { RoleUse } from '../../../../offers/allocator/allocator.js';
+import type { RoleUsage } from '../../../../offers/allocator/allocator.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { int64ToNumber } from '../../../../wire/int64.js';
 import { isDetachedLaunch } from '../../../../wire/launch-label.js';
-import { Tally } from '../model/tally.js';
-import type { AgentView, FrameworkView, LostAgent, MasterView, OfferView, TallyView, TaskView } from '../model/view.js';
+import { ResourceTally } from '../model/tally.js';
+import type { AgentView, FrameworkView, UnreachableAgentDetails, MasterView, OfferView, TallyView, TaskView } from '../model/view.js';
 
 const MAX_MESSAGE_CHARS = 512;
 const MAX_PORTS = 8;
@@ -29,10 +29,10 @@ const PLACES: Readonly<Record<TaskView['place'], api.Task_Place>> = {
 
 // Agents.
 
-type Books = Pick<MasterView, 'agents' | 'recoveredAgents' | 'electedAtUnixMs' | 'unreachableAgents' | 'lostAgents'>;
+type AgentTables = Pick<MasterView, 'agents' | 'recoveredAgents' | 'electedAtUnixMs' | 'unreachableAgents' | 'lostAgents'>;
 
 /** Converts a registered, recovered or unreachable agent. Returns undefined if it is unknown or gone. */
-export function agentPicture(view: Books, agentId: string): api.Agent | undefined {
+export function toApiAgent(view: AgentTables, agentId: string): api.Agent | undefined {
   const agent = view.agents.get(agentId);
   if (agent !== undefined) return registeredAgent(agent);
   const recovered = view.recoveredAgents.get(agentId);
@@ -95,7 +95,7 @@ function recoveredAgent(agentId: string, info: mesos.AgentInfo, electedAtUnixMs:
   };
 }
 
-function unreachableAgent(agentId: string, since: mesos.TimeInfo, lost: LostAgent | undefined): api.Agent {
+function unreachableAgent(agentId: string, since: mesos.TimeInfo, lost: UnreachableAgentDetails | undefined): api.Agent {
   return {
     agent_id: { value: agentId },
     state: 'UNREACHABLE',
@@ -114,13 +114,13 @@ function unreachableAgent(agentId: string, since: mesos.TimeInfo, lost: LostAgen
 
 /** O(frameworks and offers on the agent). */
 export function agentUsage(agent: AgentView): api.AgentUsage {
-  const allocated = new Tally();
+  const allocated = new ResourceTally();
   let tasks = 0;
   for (const holding of agent.holdings.values()) {
     tasks += holding.tasks.size;
     allocated.add(holding.used);
   }
-  const offered = new Tally();
+  const offered = new ResourceTally();
   for (const offer of agent.offers.values()) offered.add(offer.resources);
   return {
     agent_id: { value: agent.id },
@@ -133,7 +133,7 @@ export function agentUsage(agent: AgentView): api.AgentUsage {
 
 // Frameworks.
 
-export function frameworkPicture(cluster: Pick<MasterView, 'totals'>, framework: FrameworkView): api.Framework {
+export function toApiFramework(cluster: Pick<MasterView, 'totals'>, framework: FrameworkView): api.Framework {
   const { info, state } = framework;
   const isAway = state === 'DISCONNECTED' || state === 'RECOVERED';
   return {
@@ -187,7 +187,7 @@ function dominantShare(tally: TallyView, totals: ReadonlyMap<string, number>): n
 
 // Tasks.
 
-export function taskPicture(task: TaskView): api.Task {
+export function toApiTask(task: TaskView): api.Task {
   const { message, lastStatus } = task;
   const networks = lastStatus?.container_status?.network_infos ?? [];
   return {
@@ -206,7 +206,7 @@ export function taskPicture(task: TaskView): api.Task {
     limits: limitsOf(task),
     reason: lastStatus?.reason,
     source: lastStatus?.source,
-    message: cut(lastStatus?.message),
+    message: truncate(lastStatus?.message),
     healthy: lastStatus?.healthy,
     ip: networks[0]?.ip_addresses?.[0]?.ip_address,
     ports: portsOf(task.resources),
@@ -252,7 +252,7 @@ function someOf<T>(items: T[]): T[] | undefined {
 }
 
 /** Truncates a message without splitting a surrogate pair. */
-function cut(text: string | undefined): string | undefined {
+function truncate(text: string | undefined): string | undefined {
   if (text === undefined || text.length <= MAX_MESSAGE_CHARS) return text;
   const isHalf = (text.codePointAt(MAX_MESSAGE_CHARS - 1) ?? 0) > 0xffff;
   return text.slice(0, isHalf ? MAX_MESSAGE_CHARS - 1 : MAX_MESSAGE_CHARS);
@@ -260,7 +260,7 @@ function cut(text: string | undefined): string | undefined {
 
 // Offers.
 
-export function offerPicture(offer: OfferView): api.Offer {
+export function toApiOffer(offer: OfferView): api.Offer {
   const { resources } = offer;
   return {
     offer_id: { value: offer.id },
@@ -278,7 +278,7 @@ export function offerPicture(offer: OfferView): api.Offer {
 
 // Roles and counts.
 
-export function rolePicture(role: RoleUse): api.Role {
+export function toApiRole(role: RoleUsage): api.Role {
   return {
     name: role.name,
     weight: role.weight,
@@ -290,11 +290,11 @@ export function rolePicture(role: RoleUse): api.Role {
     fair_share: role.fairShare,
     guarantee: role.guarantee === undefined ? undefined : named(role.guarantee),
     limit: role.limit === undefined ? undefined : named(role.limit),
-    quota: role.guarantee === undefined && role.limit === undefined ? undefined : quotaPicture(role),
+    quota: role.guarantee === undefined && role.limit === undefined ? undefined : toApiQuota(role),
   };
 }
 
-function quotaPicture({ guarantee, limit, consumed, offeredFirm }: RoleUse): api.RoleQuota {
+function toApiQuota({ guarantee, limit, consumed, offeredFirm }: RoleUsage): api.RoleQuota {
   return {
     guarantees: scalarsOf(guarantee),
     limits: scalarsOf(limit),
@@ -307,7 +307,7 @@ function scalarsOf(amounts: ReadonlyMap<string, number> = new Map()): Record<str
   return Object.fromEntries(Array.from(amounts, ([name, value]) => [name, { value }]));
 }
 
-export function countsPicture(view: Pick<MasterView, 'happenings' | 'counters' | 'allocationRuns'>): api.Counts {
+export function toApiCounts(view: Pick<MasterView, 'happenings' | 'counters' | 'allocationRuns'>): api.Counts {
   const { happenings, counters, allocationRuns } = view;
   const count = (name: string) => counters.get(name) ?? 0;
   return {
@@ -328,7 +328,7 @@ export function countsPicture(view: Pick<MasterView, 'happenings' | 'counters' |
 // Amounts.
 
 export function amountsOf(resources: Resources): api.Amounts {
-  const tally = new Tally();
+  const tally = new ResourceTally();
   tally.add(resources);
   return tallied(tally);
 }

@@ -7,14 +7,14 @@ import { present } from '../../../../base/assert.js';
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { FrameworkView, MasterView, TaskView } from '../model/view.js';
-import { agentPicture, frameworkPicture, offerPicture, rolePicture, taskPicture } from './extension.js';
+import { toApiAgent, toApiFramework, toApiOffer, toApiRole, toApiTask } from './extension.js';
 import { describeAgent, describeFramework } from './v1.js';
 
 const DEFAULT_LIMIT = 10;
 
 /** Match qualities, best first. Only the matches of the best quality found are returned. */
-const FITS = { id: 0, name: 1, lastPart: 2, beginning: 3, end: 4, none: 5 } as const;
-type Fit = (typeof FITS)[keyof typeof FITS];
+const MATCH_QUALITY = { id: 0, name: 1, lastPart: 2, beginning: 3, end: 4, none: 5 } as const;
+type MatchQuality = (typeof MATCH_QUALITY)[keyof typeof MATCH_QUALITY];
 
 /** `-`, `.` and `/` have consecutive character codes. */
 const DASH = 0x2d;
@@ -38,7 +38,7 @@ interface Candidate extends Rank {
 }
 
 /** Returns the entities that match `find`, which has passed validation (wire/validation/extension-call). */
-export function findThings(view: MasterView, find: api.Call_Find): api.Response_Find {
+export function findEntities(view: MasterView, find: api.Call_Find): api.Response_Find {
   const search = new Search(find);
   switch (find.kind) {
     case 'AGENTS':
@@ -55,7 +55,7 @@ export function findThings(view: MasterView, find: api.Call_Find): api.Response_
       break;
     case 'ROLES':
       for (const role of view.roles())
-        if (search.wants(role.name, undefined, 0, 0)) search.keep(() => ({ role: rolePicture(role) }));
+        if (search.wants(role.name, undefined, 0, 0)) search.keep(() => ({ role: toApiRole(role) }));
       break;
     case 'UNKNOWN_KIND':
       break;
@@ -74,7 +74,7 @@ class Search {
   readonly #lowerCase: string;
   readonly #limit: number;
   readonly #completes: boolean;
-  #best: Fit = FITS.none;
+  #best: MatchQuality = MATCH_QUALITY.none;
   #total = 0;
   #first: Candidate[] = [];
   #wanted: Rank | undefined;
@@ -96,7 +96,7 @@ class Search {
    */
   wants(id: string, name: string | undefined, remoteness: number, sinceUnixMs: number): boolean {
     const fit = this.#fitOf(id, name);
-    if (fit === FITS.none || fit > this.#best) return false;
+    if (fit === MATCH_QUALITY.none || fit > this.#best) return false;
     if (fit < this.#best) {
       this.#best = fit;
       this.#total = 0;
@@ -127,8 +127,8 @@ class Search {
     return { total: this.#total, matches: this.#first.map(({ describe }) => describe(isOnly)) };
   }
 
-  #fitOf(id: string, name: string | undefined): Fit {
-    if (this.#reference === '') return FITS.beginning;
+  #fitOf(id: string, name: string | undefined): MatchQuality {
+    if (this.#reference === '') return MATCH_QUALITY.beginning;
     return this.#completes ? fitToComplete(this.#reference, id, name) : fitOf(this.#reference, id, name);
   }
 }
@@ -138,22 +138,22 @@ function compare(a: Rank, text: string, remoteness: number, sinceUnixMs: number,
   return compareText(a.text, text) || a.remoteness - remoteness || sinceUnixMs - a.sinceUnixMs || compareText(a.id, id);
 }
 
-function fitOf(reference: string, id: string, name: string | undefined): Fit {
-  if (id === reference) return FITS.id;
-  if (name === reference) return FITS.name;
+function fitOf(reference: string, id: string, name: string | undefined): MatchQuality {
+  if (id === reference) return MATCH_QUALITY.id;
+  if (name === reference) return MATCH_QUALITY.name;
   if (id.endsWith(reference))
     return lastPartAt(id) === id.length - reference.length
-      ? FITS.lastPart
+      ? MATCH_QUALITY.lastPart
       : id.startsWith(reference)
-        ? FITS.beginning
-        : FITS.end;
-  return id.startsWith(reference) ? FITS.beginning : FITS.none;
+        ? MATCH_QUALITY.beginning
+        : MATCH_QUALITY.end;
+  return id.startsWith(reference) ? MATCH_QUALITY.beginning : MATCH_QUALITY.none;
 }
 
-function fitToComplete(reference: string, id: string, name: string | undefined): Fit {
+function fitToComplete(reference: string, id: string, name: string | undefined): MatchQuality {
   const fits =
     id.startsWith(reference) || id.startsWith(reference, lastPartAt(id)) || name?.startsWith(reference) === true;
-  return fits ? FITS.beginning : FITS.none;
+  return fits ? MATCH_QUALITY.beginning : MATCH_QUALITY.none;
 }
 
 function completionOf(reference: string, id: string, name: string | undefined): string {
@@ -181,13 +181,13 @@ function searchAgents(view: MasterView, search: Search): void {
     if (!search.wants(agent.id, search.asTyped(agent.info.hostname), agent.connected ? 0 : 1, agent.registeredAtUnixMs))
       continue;
     search.keep((isOnly) => ({
-      agent: agentPicture(view, agent.id),
+      agent: toApiAgent(view, agent.id),
       agent_detail: isOnly ? describeAgent(agent) : undefined,
     }));
   }
   const consider = (id: string, info: mesos.AgentInfo | undefined, remoteness: number) => {
     if (search.wants(id, search.asTyped(info?.hostname), remoteness, 0))
-      search.keep(() => ({ agent: agentPicture(view, id) }));
+      search.keep(() => ({ agent: toApiAgent(view, id) }));
   };
   for (const [id, info] of view.recoveredAgents) consider(id, info, 2);
   for (const id of view.unreachableAgents.keys()) consider(id, view.lostAgents.get(id)?.info, 3);
@@ -200,7 +200,7 @@ function searchFrameworks(view: MasterView, search: Search): void {
     const { id, info, state, registeredAtUnixMs } = framework;
     if (!search.wants(id, info.name, REMOTENESS_OF_FRAMEWORK[state], registeredAtUnixMs)) continue;
     search.keep((isOnly) => ({
-      framework: frameworkPicture(view, framework),
+      framework: toApiFramework(view, framework),
       framework_detail: isOnly ? describeFramework(framework) : undefined,
     }));
   }
@@ -224,9 +224,9 @@ function considerTask(view: MasterView, search: Search, framework: FrameworkView
   const sinceUnixMs = task.launchedAtUnixMs ?? task.stateSinceUnixMs ?? 0;
   if (!search.wants(task.id, task.message.name, REMOTENESS_OF_TASK[task.place], sinceUnixMs)) return;
   search.keep((isOnly) => ({
-    task: taskPicture(task),
-    agent: agentPicture(view, task.agentId),
-    framework: frameworkPicture(view, framework),
+    task: toApiTask(task),
+    agent: toApiAgent(view, task.agentId),
+    framework: toApiFramework(view, framework),
     task_detail: isOnly ? task.message : undefined,
   }));
 }
@@ -237,9 +237,9 @@ function searchOffers(view: MasterView, search: Search, frameworkId: string | un
     if (!search.wants(offer.id, undefined, 0, offer.madeAtUnixMs)) continue;
     const framework = view.frameworks.get(offer.frameworkId);
     search.keep((isOnly) => ({
-      offer: offerPicture(offer),
-      agent: agentPicture(view, offer.agentId),
-      framework: framework === undefined ? undefined : frameworkPicture(view, framework),
+      offer: toApiOffer(offer),
+      agent: toApiAgent(view, offer.agentId),
+      framework: framework === undefined ? undefined : toApiFramework(view, framework),
       offer_detail: isOnly ? offer.message : undefined,
     }));
   }

@@ -3,7 +3,7 @@
  * `FrameworkCalls`.
  */
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
-import type { CallLine } from '../model/call-log.js';
+import type { CallLogEntry } from '../model/call-log.js';
 import type { FrameworkView, MasterView } from '../model/view.js';
 
 /** Returns the framework's call log, or undefined if the framework is unknown. */
@@ -21,7 +21,7 @@ function callsOf({ calls, registeredAtUnixMs }: FrameworkView): api.Response_Fra
   };
 }
 
-function describeLine({ newest, count, firstAtUnixMs }: Readonly<CallLine>): api.Response_SchedulerCall {
+function describeLine({ newest, count, firstAtUnixMs }: Readonly<CallLogEntry>): api.Response_SchedulerCall {
   return {
     type: newest.type,
     outcome: newest.outcome,

@@ -1,11 +1,11 @@
 /** Computes gauges on demand, under their Mesos metric names (docs/protocol.md#metrics). */
-import type { RoleUse } from '../../../../offers/allocator/allocator.js';
+import type { RoleUsage } from '../../../../offers/allocator/allocator.js';
 import { fromMilli, toMilli } from '../../../../offers/resources/resource-value.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import { OPERATION_ENDS, OPERATION_PREFIXES } from '../metrics/counters.js';
+import { FINAL_OPERATION_STATES, OPERATION_PREFIXES } from '../metrics/counters.js';
 import { FRAMEWORK_COUNTS } from '../metrics/framework-counts.js';
 import { stateName } from '../metrics/task-metrics.js';
-import { Tally } from '../model/tally.js';
+import { ResourceTally } from '../model/tally.js';
 import type { Context } from '../step/context.js';
 
 const RESOURCE_NAMES = ['cpus', 'gpus', 'mem', 'disk'] as const;
@@ -78,7 +78,7 @@ function operationGauges({ counters, state }: Context, set: Set): void {
     }
   for (const prefix of OPERATION_PREFIXES) {
     const pending = pendingByPrefix.get(prefix) ?? 0;
-    const ended = OPERATION_ENDS.reduce((sum, end) => sum + counters.get(`${prefix}/${end}`), 0);
+    const ended = FINAL_OPERATION_STATES.reduce((sum, end) => sum + counters.get(`${prefix}/${end}`), 0);
     set(`${prefix}/total`, pending + ended);
     set(`${prefix}/pending`, pending);
     set(`${prefix}/recovering`, 0);
@@ -105,20 +105,20 @@ function frameworkGauges({ state }: Context, set: Set): void {
 /** Sets the resource gauges from the frameworks' running totals, because scanning every allocation would be slow. */
 function resourceGauges({ state }: Context, values: Map<string, number>, set: Set): void {
   const frameworks = [...state.frameworks.values()];
-  const total = new Tally();
+  const total = new ResourceTally();
   for (const agent of state.agents.values()) total.add(agent.total);
-  const used = Tally.of(frameworks.map(({ allocatedTally }) => allocatedTally));
-  const offered = Tally.of(frameworks.map(({ offeredTally }) => offeredTally));
+  const used = ResourceTally.of(frameworks.map(({ allocatedTally }) => allocatedTally));
+  const offered = ResourceTally.of(frameworks.map(({ offeredTally }) => offeredTally));
   const setUse = (name: string, totalMilli: number, usedMilli: number) => {
     set(`${name}_total`, totalMilli / 1000);
     set(`${name}_used`, usedMilli / 1000);
     set(`${name}_percent`, totalMilli === 0 ? 0 : usedMilli / totalMilli);
   };
   for (const name of RESOURCE_NAMES) {
-    const lent = total.revocable?.[name] ?? 0;
-    const lentUsed = used.revocable?.[name] ?? 0;
-    setUse(name, total[name] - lent, used[name] - lentUsed);
-    setUse(`${name}_revocable`, lent, lentUsed);
+    const revocableTotal = total.revocable?.[name] ?? 0;
+    const revocableUsed = used.revocable?.[name] ?? 0;
+    setUse(name, total[name] - revocableTotal, used[name] - revocableUsed);
+    setUse(`${name}_revocable`, revocableTotal, revocableUsed);
     values.set(`allocator/mesos/resources/${name}/total`, total[name] / 1000);
     values.set(`allocator/mesos/resources/${name}/offered_or_allocated`, (used[name] + offered[name]) / 1000);
   }
@@ -149,7 +149,7 @@ function allocatorGauges({ allocator }: Context, values: Map<string, number>): v
 /**
  * Sets `consumed` for any role, and the other quota gauges for roles with a quota. Amounts include descendant roles.
  */
-function quotaGauges({ name, guarantee, limit, consumed, allocated, offered }: RoleUse, values: Map<string, number>) {
+function quotaGauges({ name, guarantee, limit, consumed, allocated, offered }: RoleUsage, values: Map<string, number>) {
   const set = (resource: string, what: string, amount: number) =>
     values.set(`allocator/mesos/quota/roles/${name}/resources/${resource}/${what}`, amount);
   for (const [resource, amount] of consumed) set(resource, 'consumed', amount);

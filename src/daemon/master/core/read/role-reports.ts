@@ -41,12 +41,12 @@ export function rolesOfFramework(framework: FrameworkView): FrameworkRoles {
 }
 
 /** Sums the reservations on `agents` by role, including those of descendant roles. */
-export function reservedOf(agents: readonly AgentView[]): ByRole {
+export function reservationsByRole(agents: readonly AgentView[]): ByRole {
   const parts = new Map<string, Resources[]>();
   for (const { total } of agents) {
     const reserved = total.reserved();
     for (const role of new Set(reserved.entries.map(({ kind }) => kind.reservationRole)))
-      for (const above of withAbove(role)) {
+      for (const above of withAncestors(role)) {
         const known = parts.get(above) ?? [];
         known.push(reserved.reservedTo(role));
         parts.set(above, known);
@@ -55,7 +55,7 @@ export function reservedOf(agents: readonly AgentView[]): ByRole {
   return new Map(Array.from(parts, ([role, amounts]) => [role, Resources.sum(amounts)]));
 }
 
-export interface RoleFacts {
+export interface RoleReportInput {
   /** Configured weights. */
   readonly weights: ReadonlyMap<string, number>;
   /** The roles that have a quota. */
@@ -68,17 +68,17 @@ export interface RoleFacts {
 }
 
 /** Builds the role reports, sorted by name. The caller may pause at each `yield`. */
-export function* reportRoles(facts: RoleFacts): Generator<void, readonly RoleReport[], void> {
-  const { weights, quotas, listed, frameworks, reserved } = facts;
+export function* reportRoles(input: RoleReportInput): Generator<void, readonly RoleReport[], void> {
+  const { weights, quotas, listed, frameworks, reserved } = input;
   const parts = new RoleParts();
   for (const role of listed === undefined ? [...weights.keys(), ...quotas] : [DEFAULT_ROLE, ...listed]) parts.of(role);
   const known = listed === undefined ? undefined : new Set(parts.names());
   for (const framework of frameworks) {
     for (const role of framework.names) parts.of(role).frameworkIds.push(framework.id);
     for (const [role, part] of framework.allocated)
-      for (const above of withAbove(role)) parts.of(above).allocated.push(part);
+      for (const above of withAncestors(role)) parts.of(above).allocated.push(part);
     for (const [role, part] of framework.offered)
-      for (const above of withAbove(role)) parts.of(above).offered.push(part);
+      for (const above of withAncestors(role)) parts.of(above).offered.push(part);
     yield;
   }
   for (const byRole of reserved) {
@@ -120,7 +120,7 @@ class RoleParts {
   }
 }
 
-function* withAbove(role: string): Generator<string, void, void> {
+function* withAncestors(role: string): Generator<string, void, void> {
   for (let at: string | undefined = role; at !== undefined; at = parentRole(at)) yield at;
 }
 

@@ -3,28 +3,28 @@
  * demand and again only after it changes. A filtered item keeps its identity until the item changes, so the response
  * cache works as it does for unfiltered views.
  */
-import type { PagedView, PageView, Revised } from '../model/paged.js';
+import type { PagedView, PageView, Revisioned } from '../model/paged.js';
 
 /** Returns the visible form of an item: the item itself, a redacted version, or undefined if it is hidden. */
-export type Show<Item> = (item: Item) => Item | undefined;
+export type ItemFilter<Item> = (item: Item) => Item | undefined;
 
 /** Memoizes `show` per item and revision. */
-export function showOnce<Item extends Revised>(show: Show<Item>): Show<Item> {
-  const shown = new WeakMap<Item, { readonly revision: number; readonly as: Item | undefined }>();
+export function memoizeFilter<Item extends Revisioned>(show: ItemFilter<Item>): ItemFilter<Item> {
+  const visible = new WeakMap<Item, { readonly revision: number; readonly as: Item | undefined }>();
   return (item) => {
-    const known = shown.get(item);
+    const known = visible.get(item);
     if (known?.revision === item.revision) return known.as;
     const as = show(item);
-    shown.set(item, { revision: item.revision, as });
+    visible.set(item, { revision: item.revision, as });
     return as;
   };
 }
 
 /** Lazily iterates over the visible items of a collection. */
-export class SeenIterable<Item> implements Iterable<Item> {
+export class FilteredIterable<Item> implements Iterable<Item> {
   constructor(
     private readonly items: () => Iterable<Item>,
-    private readonly show: Show<Item>,
+    private readonly show: ItemFilter<Item>,
   ) {}
 
   get size(): number {
@@ -35,13 +35,13 @@ export class SeenIterable<Item> implements Iterable<Item> {
 
   *[Symbol.iterator](): Iterator<Item> {
     for (const item of this.items()) {
-      const shown = this.show(item);
-      if (shown !== undefined) yield shown;
+      const visible = this.show(item);
+      if (visible !== undefined) yield visible;
     }
   }
 }
 
-export class SeenMap<Item> implements ReadonlyMap<string, Item> {
+export class FilteredMap<Item> implements ReadonlyMap<string, Item> {
   constructor(
     protected readonly book: ReadonlyMap<string, Item>,
     protected readonly show: (item: Item, key: string) => Item | undefined,
@@ -64,8 +64,8 @@ export class SeenMap<Item> implements ReadonlyMap<string, Item> {
 
   *entries(): MapIterator<[string, Item]> {
     for (const [key, item] of this.book) {
-      const shown = this.show(item, key);
-      if (shown !== undefined) yield [key, shown];
+      const visible = this.show(item, key);
+      if (visible !== undefined) yield [key, visible];
     }
   }
 
@@ -86,40 +86,40 @@ export class SeenMap<Item> implements ReadonlyMap<string, Item> {
   }
 }
 
-export class SeenBook<Item extends Revised> extends SeenMap<Item> implements PagedView<Item> {
+export class FilteredPagedMap<Item extends Revisioned> extends FilteredMap<Item> implements PagedView<Item> {
   readonly pages: Iterable<PageView<Item>>;
 
-  constructor(book: PagedView<Item>, show: Show<Item>) {
+  constructor(book: PagedView<Item>, show: ItemFilter<Item>) {
     super(book, show);
-    this.pages = new SeenPages(book.pages, show);
+    this.pages = new FilteredPages(book.pages, show);
   }
 }
 
-export class SeenPages<Item extends Revised> implements Iterable<PageView<Item>> {
+export class FilteredPages<Item extends Revisioned> implements Iterable<PageView<Item>> {
   readonly #pages: Iterable<PageView<Item>>;
-  readonly #show: Show<Item>;
-  readonly #seen = new WeakMap<PageView<Item>, SeenPage<Item>>();
+  readonly #show: ItemFilter<Item>;
+  readonly #seen = new WeakMap<PageView<Item>, FilteredPage<Item>>();
 
-  constructor(pages: Iterable<PageView<Item>>, show: Show<Item>) {
+  constructor(pages: Iterable<PageView<Item>>, show: ItemFilter<Item>) {
     this.#pages = pages;
     this.#show = show;
   }
 
   *[Symbol.iterator](): Iterator<PageView<Item>> {
     for (const page of this.#pages) {
-      const known = this.#seen.get(page) ?? new SeenPage(page, this.#show);
+      const known = this.#seen.get(page) ?? new FilteredPage(page, this.#show);
       this.#seen.set(page, known);
       yield known;
     }
   }
 }
 
-class SeenPage<Item extends Revised> implements PageView<Item> {
+class FilteredPage<Item extends Revisioned> implements PageView<Item> {
   #items: { readonly revision: number; readonly items: readonly Item[] } | undefined;
 
   constructor(
     private readonly page: PageView<Item>,
-    private readonly show: Show<Item>,
+    private readonly show: ItemFilter<Item>,
   ) {}
 
   get revision(): number {

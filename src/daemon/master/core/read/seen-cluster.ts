@@ -5,35 +5,35 @@
  */
 import { resourcesIn } from '../../../../offers/resources/operations.js';
 import { Resources } from '../../../../offers/resources/resources.js';
-import { Tally } from '../model/tally.js';
+import { ResourceTally } from '../model/tally.js';
 import type {
   AgentView,
   ExecutorView,
   FrameworkView,
-  HoldingView,
+  AgentAllocationView,
   MasterView,
   OfferView,
   OperationView,
   TaskView,
 } from '../model/view.js';
-import type { Eyes, Sight } from '../validation/eyes.js';
-import { SeenBook, SeenIterable, SeenMap, SeenPages, type Show, showOnce } from './seen-book.js';
-import { showing } from './seen-part.js';
+import type { ViewAuthorizer, FrameworkVisibility } from '../validation/eyes.js';
+import { FilteredPagedMap, FilteredIterable, FilteredMap, FilteredPages, type ItemFilter, memoizeFilter } from './seen-book.js';
+import { defineFilteredView } from './seen-part.js';
 
 /** A caller's view authorizer, with its task and executor filters for one framework. */
-interface FrameworkEyes {
-  readonly eyes: Eyes;
-  readonly tasks: Show<TaskView>;
-  readonly executors: Show<ExecutorView>;
+interface FrameworkFilters {
+  readonly eyes: ViewAuthorizer;
+  readonly tasks: ItemFilter<TaskView>;
+  readonly executors: ItemFilter<ExecutorView>;
 }
 
-const showHolding = showing<HoldingView, FrameworkEyes>()(['revision', 'frameworkId'], {
-  tasks: (holding, { tasks }) => new SeenMap(holding.tasks, tasks),
-  executors: (holding, { executors }) => new SeenMap(holding.executors, executors),
+const wrapAllocation = defineFilteredView<AgentAllocationView, FrameworkFilters>()(['revision', 'frameworkId'], {
+  tasks: (holding, { tasks }) => new FilteredMap(holding.tasks, tasks),
+  executors: (holding, { executors }) => new FilteredMap(holding.executors, executors),
   used: (holding, { eyes }) => eyes.resources(holding.used),
 });
 
-const showFramework = showing<FrameworkView, FrameworkEyes>()(
+const wrapFramework = defineFilteredView<FrameworkView, FrameworkFilters>()(
   [
     ...([
       'revision',
@@ -52,21 +52,21 @@ const showFramework = showing<FrameworkView, FrameworkEyes>()(
   ],
   {
     roles: ({ roles }, { eyes }) => roles.filter((role) => eyes.seesRole(role)),
-    tasks: (framework, { tasks }) => new SeenBook(framework.tasks, tasks),
-    unreachableTasks: ({ unreachableTasks }, { tasks }) => new SeenBook(unreachableTasks, tasks),
+    tasks: (framework, { tasks }) => new FilteredPagedMap(framework.tasks, tasks),
+    unreachableTasks: ({ unreachableTasks }, { tasks }) => new FilteredPagedMap(unreachableTasks, tasks),
     completedTasks: ({ completedTasks }, { tasks }) =>
-      Object.assign(new SeenIterable(() => completedTasks, tasks), {
-        pages: new SeenPages(completedTasks.pages, tasks),
+      Object.assign(new FilteredIterable(() => completedTasks, tasks), {
+        pages: new FilteredPages(completedTasks.pages, tasks),
         find: (taskId: string) => {
           const task = completedTasks.find(taskId);
           return task === undefined ? undefined : tasks(task);
         },
       }),
-    executors: (framework, { executors }) => new SeenIterable(() => framework.executors, executors),
-    holdings: ({ holdings }, eyes) =>
-      new SeenBook(
+    executors: (framework, { executors }) => new FilteredIterable(() => framework.executors, executors),
+    holdings: ({ holdings }, authorizer) =>
+      new FilteredPagedMap(
         holdings,
-        showOnce((holding) => showHolding(holding, eyes)),
+        memoizeFilter((holding) => wrapAllocation(holding, authorizer)),
       ),
     sums: (framework) => () => framework.sums(),
     allocated:
@@ -81,52 +81,52 @@ const showFramework = showing<FrameworkView, FrameworkEyes>()(
 );
 
 /** Returns the framework filtered for the caller, or undefined if it is hidden. */
-export function seenFramework(framework: FrameworkView, eyes: Eyes): FrameworkView | undefined {
-  const sight = eyes.of(framework.scope);
-  if (sight === undefined) return undefined;
-  const seen = showFramework(framework, frameworkEyes(eyes, sight));
-  return sight.isWhole ? seen : Object.defineProperties(seen, withoutOtherRoles(framework, eyes, sight));
+export function filterFramework(framework: FrameworkView, authorizer: ViewAuthorizer): FrameworkView | undefined {
+  const visibility = authorizer.of(framework.scope);
+  if (visibility === undefined) return undefined;
+  const seen = wrapFramework(framework, frameworkFilters(authorizer, visibility));
+  return visibility.isWhole ? seen : Object.defineProperties(seen, withoutOtherRoles(framework, authorizer, visibility));
 }
 
 /** Overrides for a framework that several teams share. What cannot be split by role, such as its calls and counters, is left out. */
-function withoutOtherRoles(framework: FrameworkView, eyes: Eyes, sight: Sight): PropertyDescriptorMap {
+function withoutOtherRoles(framework: FrameworkView, authorizer: ViewAuthorizer, visibility: FrameworkVisibility): PropertyDescriptorMap {
   const overrides: Partial<FrameworkView> = {
-    info: sight.info,
+    info: visibility.info,
     offerConstraints: undefined,
-    offers: new SeenBook(framework.offers, offersSeen(eyes)),
-    operations: new SeenMap(framework.operations, (one) => (seesOperation(one, eyes) ? one : undefined)),
+    offers: new FilteredPagedMap(framework.offers, offerFilter(authorizer)),
+    operations: new FilteredMap(framework.operations, (one) => (seesOperation(one, authorizer) ? one : undefined)),
     counts: new Map(),
     refusedLaunches: 0,
     calls: { total: 0, hasEarlier: false, lines: () => [] },
   };
   return {
     ...Object.getOwnPropertyDescriptors(overrides),
-    suppressedRoles: { get: () => new Set([...framework.suppressedRoles].filter(sight.includesRole)) },
-    allocatedTally: { get: () => tallyOf(eyes.resources(framework.allocated())) },
-    offeredTally: { get: () => tallyOf(eyes.resources(framework.offered())) },
+    suppressedRoles: { get: () => new Set([...framework.suppressedRoles].filter(visibility.includesRole)) },
+    allocatedTally: { get: () => tallyOf(authorizer.resources(framework.allocated())) },
+    offeredTally: { get: () => tallyOf(authorizer.resources(framework.offered())) },
   };
 }
 
-function tallyOf(resources: Resources): Tally {
-  const tally = new Tally();
+function tallyOf(resources: Resources): ResourceTally {
+  const tally = new ResourceTally();
   tally.add(resources);
   return tally;
 }
 
-function offersSeen(eyes: Eyes): Show<OfferView> {
-  return (offer) => (eyes.seesOffer(offer) ? offer : undefined);
+function offerFilter(authorizer: ViewAuthorizer): ItemFilter<OfferView> {
+  return (offer) => (authorizer.seesOffer(offer) ? offer : undefined);
 }
 
-function frameworkEyes(eyes: Eyes, sight: Sight): FrameworkEyes {
+function frameworkFilters(eyes: ViewAuthorizer, visibility: FrameworkVisibility): FrameworkFilters {
   return {
     eyes,
-    tasks: (task) => (sight.seesTask(task) ? task : undefined),
-    executors: (executor) => (sight.seesExecutor(executor) ? executor : undefined),
+    tasks: (task) => (visibility.seesTask(task) ? task : undefined),
+    executors: (executor) => (visibility.seesExecutor(executor) ? executor : undefined),
   };
 }
 
 /** Filters an agent for a caller. Agents are always visible, but their tasks, offers and resources may be hidden. */
-export const seenAgent = showing<AgentView, Eyes>()(
+export const filterAgent = defineFilteredView<AgentView, ViewAuthorizer>()(
   [
     ...(['revision', 'id', 'version', 'mesoctlVersion', 'pid', 'ip', 'port', 'capabilities', 'connected'] as const),
     ...([
@@ -141,29 +141,29 @@ export const seenAgent = showing<AgentView, Eyes>()(
     ...(['fullSinceUnixMs', 'drainStartUnixMs', 'machine', 'registeredAtUnixMs', 'reregisteredAtUnixMs'] as const),
   ],
   {
-    info: ({ info }, eyes) => eyes.agentInfo(info),
-    total: ({ total }, eyes) => eyes.resources(total),
-    tasks: (agent, eyes) =>
-      new SeenIterable(
+    info: ({ info }, authorizer) => authorizer.agentInfo(info),
+    total: ({ total }, authorizer) => authorizer.resources(total),
+    tasks: (agent, authorizer) =>
+      new FilteredIterable(
         () => agent.tasks,
-        (task) => (eyes.ofFramework(task.frameworkId)?.seesTask(task) === true ? task : undefined),
+        (task) => (authorizer.ofFramework(task.frameworkId)?.seesTask(task) === true ? task : undefined),
       ),
-    executors: (agent, eyes) =>
-      new SeenIterable(
+    executors: (agent, authorizer) =>
+      new FilteredIterable(
         () => agent.executors,
-        (executor) => (eyes.ofFramework(executor.frameworkId)?.seesExecutor(executor) === true ? executor : undefined),
+        (executor) => (authorizer.ofFramework(executor.frameworkId)?.seesExecutor(executor) === true ? executor : undefined),
       ),
-    holdings: ({ holdings }, eyes) =>
-      new SeenMap(holdings, (holding) => {
-        const sight = eyes.ofFramework(holding.frameworkId);
-        return sight === undefined ? undefined : showHolding(holding, frameworkEyes(eyes, sight));
+    holdings: ({ holdings }, authorizer) =>
+      new FilteredMap(holdings, (holding) => {
+        const visibility = authorizer.ofFramework(holding.frameworkId);
+        return visibility === undefined ? undefined : wrapAllocation(holding, frameworkFilters(authorizer, visibility));
       }),
-    offers: ({ offers }, eyes) => new SeenMap(offers, offersSeen(eyes)),
-    operations: ({ operations }, eyes) =>
-      new SeenMap(operations, (operation) => (seesOperation(operation, eyes) ? operation : undefined)),
-    allocated: (agent, eyes) => () => eyes.resources(agent.allocated()),
-    offered: (agent, eyes) => () => eyes.resources(agent.offered()),
-    others: (agent, eyes) => () => takenByOthers(agent, eyes),
+    offers: ({ offers }, authorizer) => new FilteredMap(offers, offerFilter(authorizer)),
+    operations: ({ operations }, authorizer) =>
+      new FilteredMap(operations, (operation) => (seesOperation(operation, authorizer) ? operation : undefined)),
+    allocated: (agent, authorizer) => () => authorizer.resources(agent.allocated()),
+    offered: (agent, authorizer) => () => authorizer.resources(agent.offered()),
+    others: (agent, authorizer) => () => takenByOthers(agent, authorizer),
   },
 );
 
@@ -171,67 +171,67 @@ export const seenAgent = showing<AgentView, Eyes>()(
  * Sums the resources held by hidden frameworks, so that the caller can tell what is free without learning who uses the
  * rest.
  */
-function takenByOthers({ holdings, offers }: AgentView, eyes: Eyes): Resources {
-  const isSeen = ({ frameworkId }: { readonly frameworkId: string }) => eyes.ofFramework(frameworkId) !== undefined;
+function takenByOthers({ holdings, offers }: AgentView, authorizer: ViewAuthorizer): Resources {
+  const isSeen = ({ frameworkId }: { readonly frameworkId: string }) => authorizer.ofFramework(frameworkId) !== undefined;
   const used = Array.from(holdings.values(), (holding) => {
-    const taken = eyes.reserved(holding.used);
-    return isSeen(holding) ? taken.subtract(eyes.resources(holding.used)) : taken;
+    const taken = authorizer.reserved(holding.used);
+    return isSeen(holding) ? taken.subtract(authorizer.resources(holding.used)) : taken;
   });
   const offered = Array.from(offers.values(), (offer) =>
-    eyes.seesOffer(offer) ? Resources.empty : eyes.reserved(offer.resources),
+    authorizer.seesOffer(offer) ? Resources.empty : authorizer.reserved(offer.resources),
   );
   return Resources.sum([...used, ...offered]);
 }
 
 /** An operation is visible with its whole framework. Otherwise the roles of the resources that it changes decide. */
-function seesOperation({ message }: OperationView, eyes: Eyes): boolean {
+function seesOperation({ message }: OperationView, authorizer: ViewAuthorizer): boolean {
   if (message.framework_id !== undefined) {
-    const sight = eyes.ofFramework(message.framework_id.value);
-    if (sight === undefined || sight.isWhole) return sight !== undefined;
+    const visibility = authorizer.ofFramework(message.framework_id.value);
+    if (visibility === undefined || visibility.isWhole) return visibility !== undefined;
   }
   const resources = Resources.of(resourcesIn(message.info));
-  return eyes.resources(resources).entries.length === resources.entries.length;
+  return authorizer.resources(resources).entries.length === resources.entries.length;
 }
 
-function ofFrameworks<Item extends { readonly frameworkId: string }>(eyes: Eyes): Show<Item> {
-  return (item) => (eyes.ofFramework(item.frameworkId) === undefined ? undefined : item);
+function ofFrameworks<Item extends { readonly frameworkId: string }>(authorizer: ViewAuthorizer): ItemFilter<Item> {
+  return (item) => (authorizer.ofFramework(item.frameworkId) === undefined ? undefined : item);
 }
 
-const showCluster = showing<Omit<MasterView, 'maintenanceSchedule'>, Eyes>()(
+const wrapCluster = defineFilteredView<Omit<MasterView, 'maintenanceSchedule'>, ViewAuthorizer>()(
   [
     ...(['masterInfo', 'startedAtUnixMs', 'electedAtUnixMs', 'term', 'unreachableAgents', 'goneAgents'] as const),
     ...(['operatorSubscribers', 'watchers', 'deactivatedAgents', 'counters', 'taskCounts', 'happenings'] as const),
     ...(['allocationRuns', 'allocationDueMs'] as const),
   ],
   {
-    agents: ({ agents }, eyes) =>
-      new SeenBook(
+    agents: ({ agents }, authorizer) =>
+      new FilteredPagedMap(
         agents,
-        showOnce((agent) => seenAgent(agent, eyes)),
+        memoizeFilter((agent) => filterAgent(agent, authorizer)),
       ),
-    recoveredAgents: ({ recoveredAgents }, eyes) => new SeenMap(recoveredAgents, (info) => eyes.agentInfo(info)),
-    lostAgents: ({ lostAgents }, eyes) =>
-      new SeenMap(lostAgents, (lost) => ({
+    recoveredAgents: ({ recoveredAgents }, authorizer) => new FilteredMap(recoveredAgents, (info) => authorizer.agentInfo(info)),
+    lostAgents: ({ lostAgents }, authorizer) =>
+      new FilteredMap(lostAgents, (lost) => ({
         ...lost,
-        info: eyes.agentInfo(lost.info),
-        total: lost.total === undefined ? undefined : eyes.resources(lost.total),
+        info: authorizer.agentInfo(lost.info),
+        total: lost.total === undefined ? undefined : authorizer.resources(lost.total),
       })),
-    frameworks: ({ frameworks }, eyes) => new SeenMap(frameworks, frameworksSeen(eyes)),
-    completedFrameworks: ({ completedFrameworks }, eyes) => new SeenMap(completedFrameworks, frameworksSeen(eyes)),
-    offers: ({ offers }, eyes) => new SeenMap(offers, offersSeen(eyes)),
-    inverseOffers: ({ inverseOffers }, eyes) => new SeenMap(inverseOffers, ofFrameworks(eyes)),
-    weights: ({ weights }, eyes) => new SeenMap(weights, (weight, role) => (eyes.seesRole(role) ? weight : undefined)),
-    quotas: ({ quotas }, eyes) => new SeenMap(quotas, (quota, role) => (eyes.seesQuota(role) ? quota : undefined)),
-    machines: ({ machines }, eyes) => (eyes.may('get_maintenance_statuses') ? machines : new Map()),
-    inverseOfferStatuses: (view, eyes) => () =>
-      eyes.may('get_maintenance_statuses') ? view.inverseOfferStatuses() : new Map(),
-    roles: (view, eyes) => () =>
+    frameworks: ({ frameworks }, authorizer) => new FilteredMap(frameworks, frameworkFilter(authorizer)),
+    completedFrameworks: ({ completedFrameworks }, authorizer) => new FilteredMap(completedFrameworks, frameworkFilter(authorizer)),
+    offers: ({ offers }, authorizer) => new FilteredMap(offers, offerFilter(authorizer)),
+    inverseOffers: ({ inverseOffers }, authorizer) => new FilteredMap(inverseOffers, ofFrameworks(authorizer)),
+    weights: ({ weights }, authorizer) => new FilteredMap(weights, (weight, role) => (authorizer.seesRole(role) ? weight : undefined)),
+    quotas: ({ quotas }, authorizer) => new FilteredMap(quotas, (quota, role) => (authorizer.seesQuota(role) ? quota : undefined)),
+    machines: ({ machines }, authorizer) => (authorizer.may('get_maintenance_statuses') ? machines : new Map()),
+    inverseOfferStatuses: (view, authorizer) => () =>
+      authorizer.may('get_maintenance_statuses') ? view.inverseOfferStatuses() : new Map(),
+    roles: (view, authorizer) => () =>
       view.roles().flatMap((role) => {
-        if (!eyes.seesRole(role.name)) return [];
-        return eyes.seesQuota(role.name) ? role : { ...role, guarantee: undefined, limit: undefined };
+        if (!authorizer.seesRole(role.name)) return [];
+        return authorizer.seesQuota(role.name) ? role : { ...role, guarantee: undefined, limit: undefined };
       }),
-    gauges: (view, eyes) => (nowUnixMs) =>
-      new Map([...view.gauges(nowUnixMs)].filter(([name]) => seesGauge(name, eyes))),
+    gauges: (view, authorizer) => (nowUnixMs) =>
+      new Map([...view.gauges(nowUnixMs)].filter(([name]) => seesGauge(name, authorizer))),
     gaugesOfFrameworks: () => () => [],
     offerIdOf: (view) => (offer) => view.offerIdOf(offer),
     allocator: (view) => () => view.allocator(),
@@ -242,20 +242,20 @@ const showCluster = showing<Omit<MasterView, 'maintenanceSchedule'>, Eyes>()(
 /** Matches the names of the allocator's gauges of one role. A role may contain slashes. */
 const ROLE_GAUGE = /\/roles\/(.+)\/(?:shares\/dominant|active|resources\/[^/]+\/\w+)$/;
 
-function seesGauge(name: string, eyes: Eyes): boolean {
+function seesGauge(name: string, authorizer: ViewAuthorizer): boolean {
   const role = ROLE_GAUGE.exec(name)?.[1];
-  return role === undefined ? !name.includes('/roles/') : eyes.seesRole(role);
+  return role === undefined ? !name.includes('/roles/') : authorizer.seesRole(role);
 }
 
-function frameworksSeen(eyes: Eyes): Show<FrameworkView> {
-  return showOnce((framework) => seenFramework(framework, eyes));
+function frameworkFilter(authorizer: ViewAuthorizer): ItemFilter<FrameworkView> {
+  return memoizeFilter((framework) => filterFramework(framework, authorizer));
 }
 
 /** Returns `view` filtered for a caller. `eyes` must look up frameworks in the same view. */
-export function seenCluster(view: MasterView, eyes: Eyes): MasterView {
+export function filterCluster(view: MasterView, authorizer: ViewAuthorizer): MasterView {
   // The schedule can be replaced, so this getter must not be cached like the others.
   const maintenanceSchedule = {
-    get: () => (eyes.may('get_maintenance_schedules') ? view.maintenanceSchedule : undefined),
+    get: () => (authorizer.may('get_maintenance_schedules') ? view.maintenanceSchedule : undefined),
   };
-  return Object.defineProperty(showCluster(view, eyes), 'maintenanceSchedule', maintenanceSchedule) as MasterView;
+  return Object.defineProperty(wrapCluster(view, authorizer), 'maintenanceSchedule', maintenanceSchedule) as MasterView;
 }

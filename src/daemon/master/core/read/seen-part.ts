@@ -5,41 +5,41 @@
  */
 
 const BASE: unique symbol = Symbol('base');
-const EYES: unique symbol = Symbol('eyes');
+const AUTHORIZER: unique symbol = Symbol('eyes');
 
-interface Seen<Thing, Eyes> {
-  [BASE]: Thing;
-  [EYES]: Eyes;
+interface FilteredWrapper<Entity, Authorizer> {
+  [BASE]: Entity;
+  [AUTHORIZER]: Authorizer;
 }
 
 /**
  * Defines a filtered wrapper. `passed` lists the fields (not methods) to pass through. Each function in `others` runs
  * once per wrapper, so it must return a constant or a live view.
  */
-export function showing<Thing extends object, Eyes>() {
+export function defineFilteredView<Thing extends object, Eyes>() {
   return <Passed extends keyof Thing>(
     passed: readonly Passed[],
-    others: { readonly [Key in Exclude<keyof Thing, Passed>]: (base: Thing, eyes: Eyes) => Thing[Key] },
+    others: { readonly [Key in Exclude<keyof Thing, Passed>]: (base: Thing, authorizer: Eyes) => Thing[Key] },
   ) => {
     const prototype = {};
     for (const key of passed)
       Object.defineProperty(prototype, key, {
-        get(this: Seen<Thing, Eyes>) {
+        get(this: FilteredWrapper<Thing, Eyes>) {
           return this[BASE][key];
         },
       });
     for (const key of Object.keys(others) as Exclude<keyof Thing, Passed>[])
       Object.defineProperty(prototype, key, {
-        get(this: Seen<Thing, Eyes>) {
-          const value = others[key](this[BASE], this[EYES]);
+        get(this: FilteredWrapper<Thing, Eyes>) {
+          const value = others[key](this[BASE], this[AUTHORIZER]);
           Object.defineProperty(this, key, { value });
           return value;
         },
       });
-    return (base: Thing, eyes: Eyes): Thing => {
-      const seen = Object.create(prototype) as Thing & Seen<Thing, Eyes>;
+    return (base: Thing, authorizer: Eyes): Thing => {
+      const seen = Object.create(prototype) as Thing & FilteredWrapper<Thing, Eyes>;
       seen[BASE] = base;
-      seen[EYES] = eyes;
+      seen[AUTHORIZER] = authorizer;
       return seen;
     };
   };

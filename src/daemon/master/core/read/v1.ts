@@ -7,7 +7,7 @@ import { STANDARD_NAMES } from '../../../../offers/resources/resource-kind.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
 import type * as master from '../../../../wire/gen/master.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import { hideInExecutor } from '../../../../wire/hide-secrets.js';
+import { redactExecutorSecrets } from '../../../../wire/hide-secrets.js';
 import { canonicalInt64 } from '../../../../wire/int64.js';
 import type { AgentView, ExecutorView, FrameworkView, MasterView, OfferView } from '../model/view.js';
 import type { RoleReport } from './role-reports.js';
@@ -36,7 +36,7 @@ export function describeAgent(agent: AgentView): master.Response_GetAgents_Agent
 }
 
 export function describeFramework(framework: FrameworkView): master.Response_GetFrameworks_Framework {
-  return { ...describeFrameworkAlone(framework), offers: Array.from(framework.offers.values(), describeOffer) };
+  return { ...describeFrameworkWithoutOffers(framework), offers: Array.from(framework.offers.values(), describeOffer) };
 }
 
 /** An event has all three times, with 0 for a framework that is not removed, and offer constraints only if there are some. */
@@ -49,7 +49,7 @@ export function describeFrameworkInEvent(framework: FrameworkView): master.Respo
 }
 
 /** Describes a framework without its offers, of which there can be one per agent. */
-export function describeFrameworkAlone(framework: FrameworkView): master.Response_GetFrameworks_Framework {
+export function describeFrameworkWithoutOffers(framework: FrameworkView): master.Response_GetFrameworks_Framework {
   return {
     framework_info: framework.info,
     active: framework.active,
@@ -72,7 +72,7 @@ export function describeOffer({ message, role, resources }: OfferView): mesos.Of
 }
 
 export function describeExecutor({ agentId, info }: ExecutorView): master.Response_GetExecutors_Executor {
-  return { executor_info: hideInExecutor(info), agent_id: { value: agentId } };
+  return { executor_info: redactExecutorSecrets(info), agent_id: { value: agentId } };
 }
 
 /** Returns a snapshot of all operations. The messages are immutable: a status update replaces them. */

@@ -4,7 +4,7 @@ import type { MasterCoreOptions } from '../options.js';
 import type { Context } from '../step/context.js';
 import { gauges, gaugesOfFrameworks } from './gauges.js';
 
-export function viewOf(context: Context, options: MasterCoreOptions): MasterView {
+export function createMasterView(context: Context, options: MasterCoreOptions): MasterView {
   const { state } = context;
   const startedAtUnixMs = options.startedAt.unixMs;
   return {

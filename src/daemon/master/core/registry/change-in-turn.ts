@@ -7,7 +7,7 @@ import type * as registry from '../../../../wire/gen/mesoctl-registry.js';
 import type { RequestId } from '../protocol.js';
 import type { Context } from '../step/context.js';
 
-export interface Complaint {
+export interface CallError {
   readonly status: 400 | 404 | 409 | 501;
   readonly rejection: Rejection;
 }
@@ -19,21 +19,21 @@ interface RegistryChange {
   readonly of: string;
   readonly operation: registry.Operation;
   /** Validates the change against the current state and returns the error, if any. */
-  objection(): Complaint | undefined;
+  objection(): CallError | undefined;
   /** Applies the change in memory after the registry has committed it. */
   apply(): void;
 }
 
-export function changeInTurn(context: Context, requestId: RequestId, change: RegistryChange): void {
+export function enqueueRegistryChange(context: Context, requestId: RequestId, change: RegistryChange): void {
   const { outbox, turns } = context;
   if (turns.isFull(change.turn)) {
     outbox.refuseUnavailable(requestId, `too many changes of ${change.of} are waiting: try again later`);
     return;
   }
   turns.take(change.turn, (done) => {
-    const complaint = change.objection();
-    if (complaint !== undefined) {
-      outbox.refuse(requestId, complaint.status, complaint.rejection);
+    const error = change.objection();
+    if (error !== undefined) {
+      outbox.refuse(requestId, error.status, error.rejection);
       done();
       return;
     }
@@ -47,6 +47,6 @@ export function changeInTurn(context: Context, requestId: RequestId, change: Reg
   });
 }
 
-export function complaintOf(rejection: Rejection | undefined): Complaint | undefined {
+export function asBadRequest(rejection: Rejection | undefined): CallError | undefined {
   return rejection === undefined ? undefined : { status: 400, rejection };
 }

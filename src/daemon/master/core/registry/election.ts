@@ -8,11 +8,11 @@
 import { assert } from '../../../../base/assert.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { int64ToNumber } from '../../../../wire/int64.js';
-import { expireFew, expireRecovered } from '../agents/expiry.js';
+import { expireStragglers, expireRecoveredAgents } from '../agents/expiry.js';
 import { addRecoveredFramework } from '../frameworks/lifecycle.js';
-import { addTombstone, awaitReturn, failoverTimeoutMs } from '../frameworks/removal.js';
+import { addTombstone, startFailoverTimer, failoverTimeoutMs } from '../frameworks/removal.js';
 import { MIN_GRACE_MS } from '../limits.js';
-import { holdOffers } from '../offers/offer-hold.js';
+import { pauseOffersForRecovery } from '../offers/offer-hold.js';
 import type { MasterEvent, RegistryState } from '../protocol.js';
 import type { Context } from '../step/context.js';
 import { collectGarbage } from './garbage.js';
@@ -37,8 +37,8 @@ export function handleElected(context: Context, { term, registry }: ElectedEvent
   const admitted = registry.agents.size;
   if (admitted > 0) {
     const { absentAgentTimeoutMs: absentMs } = config;
-    if (absentMs !== undefined) context.after(absentMs, () => expireFew(context, admitted));
-    context.after(config.agentReregisterTimeoutMs, () => expireRecovered(context, admitted));
+    if (absentMs !== undefined) context.after(absentMs, () => expireStragglers(context, admitted));
+    context.after(config.agentReregisterTimeoutMs, () => expireRecoveredAgents(context, admitted));
   }
   scheduleGarbageCollection(context);
   const fields = { term, agents: admitted, frameworks: registry.frameworks.size };
@@ -54,7 +54,7 @@ function recoverOperators(context: Context, registry: RegistryState): void {
   for (const [key, info] of registry.machines) state.machines.set(key, info);
   state.maintenanceSchedule = registry.schedule;
   recoverQuotas(context, registry.quotas);
-  holdOffers(context, registry);
+  pauseOffersForRecovery(context, registry);
 }
 
 function recoverFramework(context: Context, id: string, { info, disconnectedAt }: RecoveredFramework): void {
@@ -71,7 +71,7 @@ function recoverFramework(context: Context, id: string, { info, disconnectedAt }
     disconnectedAt === undefined
       ? Math.max(timeoutMs, config.agentReregisterTimeoutMs)
       : Math.max(unixMsOf(disconnectedAt) + timeoutMs - context.now.unixMs, MIN_GRACE_MS);
-  awaitReturn(context, framework, graceMs);
+  startFailoverTimer(context, framework, graceMs);
 }
 
 function unixMsOf({ nanoseconds }: mesos.TimeInfo): number {

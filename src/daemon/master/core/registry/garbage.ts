@@ -6,28 +6,28 @@ import type * as mesos from '../../../../wire/gen/mesos.js';
 import { int64ToNumber } from '../../../../wire/int64.js';
 import { MAX_AGENTS_PER_PRUNE } from '../limits.js';
 import type { Context } from '../step/context.js';
-import { tell } from '../tell/tell.js';
+import { publishChange } from '../tell/tell.js';
 
 export function collectGarbage(context: Context): void {
   const { unreachableAgents, goneAgents } = context.state;
-  for (const ids of lotsOf(expired(context, unreachableAgents)))
+  for (const ids of batchesOf(expired(context, unreachableAgents)))
     prune(context, 'unreachable', ids, () => {
       for (const id of ids) forgetUnreachable(context, id);
     });
-  for (const ids of lotsOf(expired(context, goneAgents)))
+  for (const ids of batchesOf(expired(context, goneAgents)))
     prune(context, 'gone', ids, () => {
       for (const id of ids) goneAgents.delete(id);
     });
 }
 
-function prune(context: Context, which: 'unreachable' | 'gone', ids: readonly string[], onAgreed: () => void): void {
+function prune(context: Context, which: 'unreachable' | 'gone', ids: readonly string[], onCommitted: () => void): void {
   const agentIds = ids.map((value): mesos.AgentID => ({ value }));
   context.registry.propose({ prune: { [which]: agentIds } }, (result) => {
     if (!result.ok) {
       context.outbox.log('error', 'registry refused garbage collection', { reason: result.message });
       return;
     }
-    onAgreed();
+    onCommitted();
     context.outbox.log('info', 'registry garbage collected', { [which]: ids.length });
   });
 }
@@ -40,10 +40,10 @@ function forgetUnreachable(context: Context, id: string): void {
   lostAgents.delete(id);
   if (!isForgotten) return;
   deactivatedAgents.delete(id);
-  tell(context, { type: 'agent-removed', agentId: id, reason: 'PRUNED', hostname });
+  publishChange(context, { type: 'agent-removed', agentId: id, reason: 'PRUNED', hostname });
 }
 
-function* lotsOf(ids: readonly string[]): Generator<readonly string[], void> {
+function* batchesOf(ids: readonly string[]): Generator<readonly string[], void> {
   for (let from = 0; from < ids.length; from += MAX_AGENTS_PER_PRUNE)
     yield ids.slice(from, from + MAX_AGENTS_PER_PRUNE);
 }

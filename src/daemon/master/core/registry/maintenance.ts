@@ -4,11 +4,11 @@
  */
 import { type Rejection, reject } from '../../../../base/rejection.js';
 import type * as registry from '../../../../wire/gen/mesoctl-registry.js';
-import { settleMachine } from '../agents/machine-mode.js';
-import { type MaintenancePlan, withSchedule, withStarted, withStopped } from '../model/maintenance-plan.js';
+import { applyMachineMode } from '../agents/machine-mode.js';
+import { type MaintenancePlan, withSchedule, withMaintenanceStarted, withMaintenanceStopped } from '../model/maintenance-plan.js';
 import type { RequestId } from '../protocol.js';
 import type { Context } from '../step/context.js';
-import { changeInTurn } from './change-in-turn.js';
+import { enqueueRegistryChange } from './change-in-turn.js';
 
 export type MaintenanceOperation = Pick<
   registry.Operation,
@@ -17,7 +17,7 @@ export type MaintenanceOperation = Pick<
 
 export function changeMaintenance(context: Context, requestId: RequestId, operation: MaintenanceOperation): void {
   let plan: MaintenancePlan | string;
-  changeInTurn(context, requestId, {
+  enqueueRegistryChange(context, requestId, {
     turn: 'maintenance',
     of: 'the maintenance schedule',
     operation,
@@ -32,7 +32,7 @@ export function changeMaintenance(context: Context, requestId: RequestId, operat
 }
 
 /** Returns the error with which the change would be rejected now. */
-export function maintenanceObjection(context: Context, operation: MaintenanceOperation): Rejection | undefined {
+export function validateMaintenanceChange(context: Context, operation: MaintenanceOperation): Rejection | undefined {
   const plan = planAfter(context, operation);
   return typeof plan === 'string' ? reject('invalid', plan) : undefined;
 }
@@ -42,8 +42,8 @@ function planAfter({ state }: Context, operation: MaintenanceOperation): Mainten
   const plan = { machines: state.machines, schedule: state.maintenanceSchedule };
   const { update_schedule: update, start_maintenance: start, stop_maintenance: stop } = operation;
   if (update !== undefined) return withSchedule(plan, update.schedule);
-  if (start !== undefined) return withStarted(plan, start.machine_ids ?? []);
-  return withStopped(plan, stop?.machine_ids ?? []);
+  if (start !== undefined) return withMaintenanceStarted(plan, start.machine_ids ?? []);
+  return withMaintenanceStopped(plan, stop?.machine_ids ?? []);
 }
 
 function apply(context: Context, { machines, schedule }: MaintenancePlan): void {
@@ -53,13 +53,13 @@ function apply(context: Context, { machines, schedule }: MaintenancePlan): void 
   state.maintenanceSchedule = schedule;
   const down = [...machines.values()].filter(({ mode }) => mode === 'DOWN').length;
   context.outbox.log('info', 'maintenance changed', { draining: machines.size - down, down });
-  context.jobs.add(settleAgents(context));
+  context.jobs.add(applyToAgents(context));
 }
 
-function* settleAgents(context: Context): Generator<void, void> {
+function* applyToAgents(context: Context): Generator<void, void> {
   const { agents } = context.state;
   for (const agent of [...agents.values()]) {
-    if (agents.get(agent.id) === agent) settleMachine(context, agent);
+    if (agents.get(agent.id) === agent) applyMachineMode(context, agent);
     yield;
   }
 }

@@ -4,7 +4,7 @@
  * offers that exceed a new limit or are needed for a new guarantee are rescinded on a best-effort basis.
  */
 import { type Rejection, reject } from '../../../../base/rejection.js';
-import type { RoleUse } from '../../../../offers/allocator/allocator.js';
+import type { RoleUsage } from '../../../../offers/allocator/allocator.js';
 import { type QuotaAmounts, validateQuotaTree } from '../../../../offers/allocator/quota-tree.js';
 import { toMilli } from '../../../../offers/resources/resource-value.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
@@ -16,16 +16,16 @@ import { guaranteesOf } from '../../../../wire/validation/quota.js';
 import { rescindOffer } from '../offers/offer-book.js';
 import type { RegistryState, RequestId } from '../protocol.js';
 import type { Context } from '../step/context.js';
-import { tell } from '../tell/tell.js';
-import { unlistedComplaint } from '../validation/listed-roles.js';
-import { type Complaint, changeInTurn } from './change-in-turn.js';
+import { publishChange } from '../tell/tell.js';
+import { validateRolesListed } from '../validation/listed-roles.js';
+import { type CallError, enqueueRegistryChange } from './change-in-turn.js';
 
-const TURN = 'quota';
+const QUEUE_KEY = 'quota';
 
 type Quotas = ReadonlyMap<string, quota.QuotaConfig>;
 /** By name of the resource, in natural units. */
 type Amounts = ReadonlyMap<string, number>;
-type Uses = ReadonlyMap<string, RoleUse>;
+type Uses = ReadonlyMap<string, RoleUsage>;
 type Excess = Map<string, Map<string, number>>;
 
 export function recoverQuotas(context: Context, registered: RegistryState['quotas']): void {
@@ -40,8 +40,8 @@ export function updateQuota(context: Context, requestId: RequestId, call: master
 }
 
 /** Returns the error with which UPDATE_QUOTA would be rejected now. */
-export function quotaObjection(context: Context, call: master.Call_UpdateQuota): Rejection | undefined {
-  return objectionTo(context, quotaUpdate(call))?.rejection;
+export function validateQuotaUpdate(context: Context, call: master.Call_UpdateQuota): Rejection | undefined {
+  return validateChange(context, quotaUpdate(call))?.rejection;
 }
 
 function quotaUpdate({ quota_configs: configs = [], force = false }: master.Call_UpdateQuota): QuotaChange {
@@ -85,19 +85,19 @@ interface QuotaChange {
 
 function change(context: Context, requestId: RequestId, wanted: QuotaChange): void {
   const { configs } = wanted;
-  if (configs.length === 0 && !context.turns.isFull(TURN)) {
+  if (configs.length === 0 && !context.turns.isFull(QUEUE_KEY)) {
     context.outbox.respond(requestId, 200);
     return;
   }
-  changeInTurn(context, requestId, {
-    turn: TURN,
+  enqueueRegistryChange(context, requestId, {
+    turn: QUEUE_KEY,
     of: 'quota',
     operation: { update_quota: { quota_configs: [...configs] } },
-    objection: () => objectionTo(context, wanted),
+    objection: () => validateChange(context, wanted),
     apply: () => {
       for (const config of configs) apply(context, config);
       context.outbox.log('info', 'quota changed', { roles: configs.length });
-      context.jobs.add(rescindWhatIsInTheWay(context, configs));
+      context.jobs.add(rescindConflictingOffers(context, configs));
       context.allocation.requestAtInterval(context.now.monotonicMs);
     },
   });
@@ -111,22 +111,22 @@ function apply(context: Context, config: quota.QuotaConfig): void {
   if (amounts.guarantees.size === 0 && amounts.limits.size === 0) state.quotas.delete(role);
   else state.quotas.set(role, config);
   allocator.updateQuota(role, amounts);
-  tell(context, { type: 'sums-changed' });
+  publishChange(context, { type: 'sums-changed' });
 }
 
-function objectionTo(context: Context, wanted: QuotaChange): Complaint | undefined {
+function validateChange(context: Context, wanted: QuotaChange): CallError | undefined {
   const { configs, force, overcommitted } = wanted;
   const after = quotasAfter(context.state.quotas, configs);
   const rejection =
-    unlistedComplaint(
+    validateRolesListed(
       context.config,
       configs.map(({ role }) => role),
     ) ??
     wanted.objection() ??
     validateQuotaTree(new Map([...after].map(([role, config]) => [role, quotaAmounts(config)]))) ??
-    (force ? undefined : limitComplaint(context, configs));
+    (force ? undefined : validateLimits(context, configs));
   if (rejection !== undefined) return { status: 400, rejection };
-  const tooMuch = force ? undefined : capacityComplaint(context, after);
+  const tooMuch = force ? undefined : validateCapacity(context, after);
   return tooMuch === undefined ? undefined : { status: overcommitted, rejection: tooMuch };
 }
 
@@ -140,7 +140,7 @@ function quotasAfter(before: Quotas, configs: readonly quota.QuotaConfig[]): Quo
 }
 
 /** Rejects a limit below the role's current usage. */
-function limitComplaint({ allocator }: Context, configs: readonly quota.QuotaConfig[]): Rejection | undefined {
+function validateLimits({ allocator }: Context, configs: readonly quota.QuotaConfig[]): Rejection | undefined {
   const uses = new Map(allocator.roles().map(({ name, consumed }) => [name, consumed]));
   for (const { role, limits } of configs)
     for (const [name, limit] of amountsOf(limits)) {
@@ -156,7 +156,7 @@ function limitComplaint({ allocator }: Context, configs: readonly quota.QuotaCon
 /**
  * Rejects guarantees that exceed the cluster's capacity. Only resources whose total guarantee increases are checked.
  */
-function capacityComplaint({ state }: Context, after: Quotas): Rejection | undefined {
+function validateCapacity({ state }: Context, after: Quotas): Rejection | undefined {
   const before = guaranteedBy(state.quotas);
   const wanted = guaranteedBy(after);
   const raised = [...wanted].filter(([name, amount]) => amount > (before.get(name) ?? 0));
@@ -193,7 +193,7 @@ function isCovered(quotas: Quotas, role: string, name: string): boolean {
  * Rescinds outstanding offers that exceed a limit or are needed for a guarantee in `configs`. Best effort; stops once
  * no conflict remains.
  */
-export function* rescindWhatIsInTheWay(context: Context, configs: readonly quota.QuotaConfig[]): Generator<void, void> {
+export function* rescindConflictingOffers(context: Context, configs: readonly quota.QuotaConfig[]): Generator<void, void> {
   const { offers } = context.state;
   const uses = new Map(context.allocator.roles().map((use) => [use.name, use]));
   const excess = excessOf(configs, uses);
@@ -204,14 +204,14 @@ export function* rescindWhatIsInTheWay(context: Context, configs: readonly quota
     configs.filter(({ guarantees }) => amountsOf(guarantees).size > 0).map(({ role }) => role),
   );
   for (const offer of [...offers.values()]) {
-    const firm = firmOf(offer.resources);
+    const counted = quotaScalarsOf(offer.resources);
     const roles = lineageOf(offer.role);
     const isGuarded = roles.some((role) => guaranteed.has(role));
-    const isExcess = roles.some((role) => reduces(firm, excess.get(role)));
-    if ((isExcess || (!isGuarded && reduces(firm, missing))) && offers.get(offer.id) === offer) {
+    const isExcess = roles.some((role) => reduces(counted, excess.get(role)));
+    if ((isExcess || (!isGuarded && reduces(counted, missing))) && offers.get(offer.id) === offer) {
       rescindOffer(context, offer);
-      for (const role of roles) lessen(excess, role, firm);
-      if (!isGuarded) subtract(missing, firm);
+      for (const role of roles) lessen(excess, role, counted);
+      if (!isGuarded) subtract(missing, counted);
     }
     yield;
     if (isSettled()) return;
@@ -234,14 +234,14 @@ function missingOf(configs: readonly quota.QuotaConfig[], uses: Uses): Map<strin
   const missing = new Map<string, number>();
   for (const { role, guarantees } of configs)
     for (const [name, amount] of amountsOf(guarantees)) {
-      const lack = toMilli(amount) - usedOrOffered(uses.get(role), name);
-      if (lack > 0) missing.set(name, (missing.get(name) ?? 0) + lack);
+      const shortfall = toMilli(amount) - usedOrOffered(uses.get(role), name);
+      if (shortfall > 0) missing.set(name, (missing.get(name) ?? 0) + shortfall);
     }
   return missing;
 }
 
 /** Returns a role's consumed plus offered amount of a resource, in thousandths. */
-function usedOrOffered(use: RoleUse | undefined, name: string): number {
+function usedOrOffered(use: RoleUsage | undefined, name: string): number {
   return toMilli(use?.consumed.get(name) ?? 0) + toMilli(use?.offeredFirm.get(name) ?? 0);
 }
 
@@ -258,7 +258,7 @@ function lineageOf(role: string): readonly string[] {
   return above === undefined ? [role] : [role, ...lineageOf(above)];
 }
 
-export function isWithin(role: string, ancestor: string): boolean {
+export function isRoleWithin(role: string, ancestor: string): boolean {
   return role === ancestor || isStrictSubroleOf(role, ancestor);
 }
 
@@ -276,16 +276,16 @@ function subtract(from: Map<string, number>, amounts: Amounts): void {
 }
 
 /** Returns the scalars that count against quota, in thousandths. */
-export function firmOf(resources: Resources): Amounts {
+export function quotaScalarsOf(resources: Resources): Amounts {
   const amounts = new Map<string, number>();
-  addScalars(amounts, resources, isFirm);
+  addScalars(amounts, resources, isQuotaResource);
   return amounts;
 }
 
 type Entry = Resources['entries'][number];
 
 /** Returns whether an offered resource counts against quota: it is unreserved and not revocable. */
-function isFirm({ kind }: Entry): boolean {
+function isQuotaResource({ kind }: Entry): boolean {
   return kind.reservations.length === 0 && !kind.revocable;
 }
 

@@ -9,8 +9,8 @@ import type * as mesos from '../../../../wire/gen/mesos.js';
 import { rescindOffer } from '../offers/offer-book.js';
 import type { RegistryState, RequestId } from '../protocol.js';
 import type { Context } from '../step/context.js';
-import { tell } from '../tell/tell.js';
-import { unlistedComplaint } from '../validation/listed-roles.js';
+import { publishChange } from '../tell/tell.js';
+import { validateRolesListed } from '../validation/listed-roles.js';
 
 const DEFAULT_WEIGHT = 1;
 
@@ -24,14 +24,14 @@ export function recoverWeights(context: Context, registered: RegistryState['weig
   const given = new Map(Object.entries(context.config.weights));
   applyWeights(context, registered);
   if (given.size === 0) return;
-  if (registered.size === 0) foundWeights(context, given);
+  if (registered.size === 0) initializeWeights(context, given);
   else if (changesOf(context, given).size > 0)
     context.outbox.log('warn', '--weights are ignored: the registry has other ones, change them by UPDATE_WEIGHTS', {
       weights: Object.fromEntries(registered),
     });
 }
 
-function foundWeights(context: Context, given: Weights): void {
+function initializeWeights(context: Context, given: Weights): void {
   context.registry.propose({ update_weights: { weight_infos: infosOf(given) } }, (result) => {
     if (result.ok) applyWeights(context, given);
     else context.outbox.log('error', 'registry refused --weights', { reason: result.message });
@@ -44,7 +44,7 @@ function foundWeights(context: Context, given: Weights): void {
  */
 export function updateWeights(context: Context, requestId: RequestId, infos: readonly mesos.WeightInfo[]): void {
   const weights = new Map(infos.map(({ role = '', weight }) => [role, weight]));
-  const unlisted = unlistedComplaint(context.config, weights.keys());
+  const unlisted = validateRolesListed(context.config, weights.keys());
   if (unlisted !== undefined) {
     context.outbox.refuse(requestId, 400, unlisted);
     return;
@@ -70,7 +70,7 @@ export function updateWeights(context: Context, requestId: RequestId, infos: rea
 function applyWeights(context: Context, weights: Weights): void {
   for (const [role, weight] of weights) context.state.weights.set(role, weight);
   context.allocator.updateWeights(weights);
-  tell(context, { type: 'sums-changed' });
+  publishChange(context, { type: 'sums-changed' });
 }
 
 function infosOf(weights: Weights): mesos.WeightInfo[] {

@@ -3,8 +3,8 @@ import type { Caller } from '../../../../security/caller.js';
 import type { AgentRecord } from '../model/agent.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { Context } from '../step/context.js';
-import { addUse } from '../tasks/tasks.js';
-import type { TaskPreparation } from '../validation/preparation.js';
+import { addUsage } from '../tasks/tasks.js';
+import type { TaskNormalizer } from '../validation/preparation.js';
 
 /** The state shared by the operations of one ACCEPT call. */
 export interface AcceptScope {
@@ -21,7 +21,7 @@ export interface AcceptScope {
   remaining: Resources;
   /** Resized volumes. They return to the allocator, and later operations of the call cannot use them. */
   withheld: Resources;
-  readonly preparation: TaskPreparation;
+  readonly preparation: TaskNormalizer;
   /** Offered resources consumed by launches and not yet reported to the allocator. */
   paid: Resources[];
   /** Task resources not yet added to the framework's `Holding`. */
@@ -32,10 +32,10 @@ export interface AcceptScope {
  * Flushes the resource accounting of the launches so far in one batch, which costs about as much as a single task.
  * Launches never read these sums; call this before any code that does.
  */
-export function settleLaunches(scope: AcceptScope): void {
+export function flushLaunchAccounting(scope: AcceptScope): void {
   const { context, framework, agent, paid, used } = scope;
   scope.paid = [];
   scope.used = [];
   if (paid.length > 0) context.allocator.transitionOfferedToAllocated(agent.id, Resources.sum(paid));
-  if (used.length > 0) addUse(context, framework, agent, Resources.sum(used));
+  if (used.length > 0) addUsage(context, framework, agent, Resources.sum(used));
 }

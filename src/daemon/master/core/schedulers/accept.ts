@@ -12,13 +12,13 @@ import type * as scheduler from '../../../../wire/gen/scheduler.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { OfferRecord } from '../model/offer.js';
 import { refusedSeconds, refusedUntilMs } from '../offers/filters.js';
-import { discardOffer, recoverOffered, takeOffer } from '../offers/offer-book.js';
+import { discardOffer, recoverOffered, removeOffer } from '../offers/offer-book.js';
 import type { Context } from '../step/context.js';
 import { lossState } from '../tasks/status.js';
-import { TaskPreparation } from '../validation/preparation.js';
-import { schedulerOf } from '../validation/rights.js';
-import { type AcceptScope, settleLaunches } from './accept-scope.js';
-import { launchedBy } from './call-subject.js';
+import { TaskNormalizer } from '../validation/preparation.js';
+import { schedulerCallerOf } from '../validation/rights.js';
+import { type AcceptScope, flushLaunchAccounting } from './accept-scope.js';
+import { tasksLaunchedBy } from './call-subject.js';
 import { convertOffered } from './convert.js';
 import { launchTasks, refuseLaunch } from './launch.js';
 import { launchGroup } from './launch-group.js';
@@ -34,21 +34,21 @@ export function handleAccept(
   for (const { type, launch } of operations)
     if (type === 'LAUNCH')
       context.counters.add((launch?.task_infos ?? []).length > 0 ? 'messages_launch_tasks' : 'messages_decline_offers');
-  const offers = offersMeant(context, framework, accept.offer_ids ?? []);
+  const offers = resolveOffers(context, framework, accept.offer_ids ?? []);
   if (isRejection(offers)) {
     refuse(context, framework, accept, offers);
     return;
   }
   const untilMs = refusedUntilMs(context, accept.filters);
   const ending = { outcome: 'ACCEPTED', refuseSeconds: refusedSeconds(context, untilMs) } as const;
-  for (const offer of offers) takeOffer(context, offer, ending);
-  giveBack(carryOut(context, framework, caller, offers, operations), offers, untilMs);
+  for (const offer of offers) removeOffer(context, offer, ending);
+  recoverUnused(applyOperations(context, framework, caller, offers, operations), offers, untilMs);
 }
 
 /**
  * Returns leftover resources. Those produced by operations are offered again immediately, and the rest are declined.
  */
-function giveBack(
+function recoverUnused(
   scope: AcceptScope,
   offers: readonly [OfferRecord, ...OfferRecord[]],
   untilMs: number | undefined,
@@ -64,7 +64,7 @@ function giveBack(
 }
 
 /** Looks up the offers. They must be outstanding, distinct, owned by the framework, and for one agent and role. */
-function offersMeant(
+function resolveOffers(
   context: Context,
   framework: FrameworkRecord,
   offerIds: readonly mesos.OfferID[],
@@ -105,14 +105,14 @@ function refuse(
     message: `task launched with invalid offers: ${message}`,
   } as const;
   for (const operation of accept.operations ?? []) {
-    const tasks = launchedBy(operation);
+    const tasks = tasksLaunchedBy(operation);
     if (tasks === undefined) refuseOperation(context, framework, operation, message);
     else for (const task of tasks) refuseLaunch(context, framework, task, why);
   }
 }
 
-/** Applies the operations to offers that `takeOffer` has already removed. */
-function carryOut(
+/** Applies the operations to offers that `removeOffer` has already removed. */
+function applyOperations(
   context: Context,
   framework: FrameworkRecord,
   caller: Caller,
@@ -128,21 +128,21 @@ function carryOut(
     context,
     framework,
     agent,
-    caller: schedulerOf(caller, framework.info),
+    caller: schedulerCallerOf(caller, framework.info),
     role,
     offered,
     remaining: offered,
     withheld: Resources.empty,
-    preparation: new TaskPreparation(framework.id, role),
+    preparation: new TaskNormalizer(framework.id, role),
     paid: [],
     used: [],
   };
-  for (const operation of operations) carryOutOne(scope, operation);
-  settleLaunches(scope);
+  for (const operation of operations) applyOne(scope, operation);
+  flushLaunchAccounting(scope);
   return scope;
 }
 
-function carryOutOne(scope: AcceptScope, operation: mesos.Offer_Operation): void {
+function applyOne(scope: AcceptScope, operation: mesos.Offer_Operation): void {
   switch (operation.type) {
     case 'LAUNCH':
       launchTasks(scope, operation);
@@ -151,7 +151,7 @@ function carryOutOne(scope: AcceptScope, operation: mesos.Offer_Operation): void
       launchGroup(scope, operation);
       return;
     default:
-      settleLaunches(scope);
+      flushLaunchAccounting(scope);
       convertOffered(scope, operation);
   }
 }

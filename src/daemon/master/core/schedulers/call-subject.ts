@@ -1,9 +1,9 @@
 /** Summarizes a scheduler call as a few ids for the call log. */
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
-import { type CallSubject, named } from '../model/call-log.js';
+import { type CallSummary, named } from '../model/call-log.js';
 
-type Named = CallSubject['named'];
+type Named = CallSummary['named'];
 type Id = { readonly value: string };
 
 const idOf = ({ value }: Id) => value;
@@ -12,19 +12,19 @@ const taskOf = ({ task_id }: { readonly task_id: Id }) => task_id.value;
 const operationOf = ({ operation_id }: { readonly operation_id: Id }) => operation_id.value;
 
 /** Summarizes `call`, which has passed validation (wire/validation). */
-export function subjectOf(call: scheduler.Call): CallSubject {
+export function summarizeCall(call: scheduler.Call): CallSummary {
   const { type = 'UNKNOWN' } = call;
-  if (type === 'ACCEPT') return subjectOfAccept(call.accept ?? {});
+  if (type === 'ACCEPT') return summarizeAccept(call.accept ?? {});
   const answered = call.decline ?? call.accept_inverse_offers ?? call.decline_inverse_offers;
   const about = namedBy(call);
   return { type, named: about, parts: about[0]?.total ?? 0, refuseSeconds: answered?.filters?.refuse_seconds };
 }
 
-function subjectOfAccept({ offer_ids, operations = [], filters }: scheduler.Call_Accept): CallSubject {
+function summarizeAccept({ offer_ids, operations = [], filters }: scheduler.Call_Accept): CallSummary {
   const launches: (readonly mesos.TaskInfo[])[] = [];
   const others: mesos.Offer_Operation[] = [];
   for (const operation of operations) {
-    const launched = launchedBy(operation);
+    const launched = tasksLaunchedBy(operation);
     if (launched === undefined) others.push(operation);
     else launches.push(launched);
   }
@@ -32,19 +32,19 @@ function subjectOfAccept({ offer_ids, operations = [], filters }: scheduler.Call
   const tasks = (launches.length === 1 ? launches[0] : launches.flat()) ?? [];
   return {
     type: 'ACCEPT',
-    named: named('TASK', tasks, taskOf).concat(named('OPERATION', others, nameOf), named('OFFER', offer_ids, idOf)),
+    named: named('TASK', tasks, taskOf).concat(named('OPERATION', others, operationName), named('OFFER', offer_ids, idOf)),
     parts: tasks.length + others.length,
     refuseSeconds: filters?.refuse_seconds,
   };
 }
 
 /** Returns the tasks of a LAUNCH or LAUNCH_GROUP, or undefined for other operations. */
-export function launchedBy({ launch, launch_group }: mesos.Offer_Operation): readonly mesos.TaskInfo[] | undefined {
+export function tasksLaunchedBy({ launch, launch_group }: mesos.Offer_Operation): readonly mesos.TaskInfo[] | undefined {
   return launch?.task_infos ?? launch_group?.task_group.tasks;
 }
 
 /** Returns the operation's id, or its type if it has none. */
-export function nameOf({ id, type = 'UNKNOWN' }: mesos.Offer_Operation): string {
+export function operationName({ id, type = 'UNKNOWN' }: mesos.Offer_Operation): string {
   return id?.value ?? type;
 }
 

@@ -11,19 +11,19 @@ import { CALL_COUNTS } from '../metrics/framework-counts.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { MasterEvent } from '../protocol.js';
 import type { Context } from '../step/context.js';
-import { principalComplaint } from '../validation/rights.js';
+import { validateFrameworkPrincipal } from '../validation/rights.js';
 import { handleAccept } from './accept.js';
-import { subjectOf } from './call-subject.js';
+import { summarizeCall } from './call-subject.js';
 import { answerInverseOffers, handleDecline, handleRevive, handleSuppress } from './offer-calls.js';
 import { handleAcknowledgeOperation } from './operation-feedback.js';
 import { handleReconcile, handleReconcileOperations, mayReconcile } from './reconcile.js';
-import { type AskedCall, refuseCall } from './refuse-call.js';
+import { type SchedulerRequest, refuseCall } from './refuse-call.js';
 import { handleAcknowledge, handleKill, handleMessage, handleShutdownExecutor } from './task-calls.js';
 import { handleUpdateFramework } from './update-framework.js';
 
 type CallEvent = Extract<MasterEvent, { kind: 'scheduler-call' }>;
 
-interface Refusal {
+interface HttpRejection {
   readonly status: 400 | 403;
   readonly rejection: Rejection;
 }
@@ -35,7 +35,7 @@ export function handleSchedulerCall(context: Context, event: CallEvent): void {
     refuseCall(context, event, 400, reject('invalid', 'Framework cannot be found'));
     return;
   }
-  const refusal = refusalOf(framework, event);
+  const refusal = checkCaller(framework, event);
   if (refusal !== undefined) {
     refuseCall(context, event, refusal.status, refusal.rejection);
     return;
@@ -45,8 +45,8 @@ export function handleSchedulerCall(context: Context, event: CallEvent): void {
   dispatch(context, framework, event);
 }
 
-function refusalOf(framework: FrameworkRecord, { caller, streamId }: CallEvent): Refusal | undefined {
-  const another = principalComplaint(caller, framework.info);
+function checkCaller(framework: FrameworkRecord, { caller, streamId }: CallEvent): HttpRejection | undefined {
+  const another = validateFrameworkPrincipal(caller, framework.info);
   if (another !== undefined) return refusal(400, 'invalid', another);
   if (framework.stream === undefined || framework.removing)
     return refusal(403, 'forbidden', 'Framework is not subscribed');
@@ -61,35 +61,35 @@ function refusalOf(framework: FrameworkRecord, { caller, streamId }: CallEvent):
   return undefined;
 }
 
-function refusal(status: 400 | 403, code: RejectionCode, message: string): Refusal {
+function refusal(status: 400 | 403, code: RejectionCode, message: string): HttpRejection {
   return { status, rejection: reject(code, message) };
 }
 
-function dispatch(context: Context, framework: FrameworkRecord, asked: AskedCall): void {
-  const { requestId, caller, call } = asked;
+function dispatch(context: Context, framework: FrameworkRecord, request: SchedulerRequest): void {
+  const { requestId, caller, call } = request;
   if (call.type === 'UPDATE_FRAMEWORK' && call.update_framework !== undefined) {
-    handleUpdateFramework(context, framework, asked, call.update_framework);
+    handleUpdateFramework(context, framework, request, call.update_framework);
     return;
   }
   const handle = handlerOf(context, framework, caller, call);
   if (handle === 'unknown') {
     const rejection = reject('unimplemented', `calls of type ${call.type ?? 'UNKNOWN'} are not known`);
-    refuseCall(context, asked, 501, rejection);
+    refuseCall(context, request, 501, rejection);
     return;
   }
   if (handle === 'incomplete') {
     const rejection = reject('invalid', `a call of type ${call.type} needs its message`);
-    refuseCall(context, asked, 400, rejection);
+    refuseCall(context, request, 400, rejection);
     return;
   }
   const isReconciliation = call.type === 'RECONCILE' || call.type === 'RECONCILE_OPERATIONS';
   if (isReconciliation && !mayReconcile(framework)) {
     const rejection = reject('unavailable', 'too many reconciliations are under way: try again later');
-    refuseCall(context, asked, 503, rejection);
+    refuseCall(context, request, 503, rejection);
     return;
   }
   context.outbox.respond(requestId, 202);
-  framework.calls.begin(subjectOf(call), context.now.unixMs);
+  framework.calls.begin(summarizeCall(call), context.now.unixMs);
   handle();
   framework.calls.end();
 }
@@ -139,7 +139,7 @@ function handlerOf(context: Context, framework: FrameworkRecord, caller: Caller,
         handleAcknowledgeOperation(context, framework, acknowledged),
       );
     case 'RECONCILE_OPERATIONS':
-      return given(call.reconcile_operations, (asked) => handleReconcileOperations(context, framework, asked));
+      return given(call.reconcile_operations, (request) => handleReconcileOperations(context, framework, request));
     case 'UPDATE_FRAMEWORK':
       return 'incomplete';
     case 'SUBSCRIBE':

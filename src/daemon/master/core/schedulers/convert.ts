@@ -10,16 +10,16 @@ import type * as mesos from '../../../../wire/gen/mesos.js';
 import { rescindOffer } from '../offers/offer-book.js';
 import { startOperation } from '../operations/book.js';
 import { convertTotal } from '../operations/totals.js';
-import { admittedConversion } from '../validation/operation.js';
-import { preparedOperation } from '../validation/preparation.js';
-import { operationComplaint } from '../validation/rights.js';
+import { validatedConversion } from '../validation/operation.js';
+import { normalizeOperation } from '../validation/preparation.js';
+import { authorizeOperation } from '../validation/rights.js';
 import type { AcceptScope } from './accept-scope.js';
 import { refuseOperation } from './operation-feedback.js';
 
 export function convertOffered(scope: AcceptScope, operation: mesos.Offer_Operation): void {
   const { context, framework, agent } = scope;
-  const info = preparedOperation(operation, scope.role);
-  const conversion = isRejection(info) ? info : paidConversion(scope, info);
+  const info = normalizeOperation(operation, scope.role);
+  const conversion = isRejection(info) ? info : coveredConversion(scope, info);
   if (isRejection(info) || isRejection(conversion)) {
     refuseOperation(context, framework, operation, rejectionOf(info, conversion).message);
     return;
@@ -41,12 +41,12 @@ function rejectionOf(...outcomes: readonly unknown[]): Rejection {
 }
 
 /** Returns the operation's conversion if it is valid, authorized, and covered by the remaining offered resources. */
-function paidConversion(scope: AcceptScope, info: mesos.Offer_Operation): Conversion | Rejection {
+function coveredConversion(scope: AcceptScope, info: mesos.Offer_Operation): Conversion | Rejection {
   const { context, framework, agent, caller, remaining } = scope;
   const { principal } = framework.info;
-  const conversion = admittedConversion({ agent, framework, principal, roles: context.config.roles }, info);
+  const conversion = validatedConversion({ agent, framework, principal, roles: context.config.roles }, info);
   if (isRejection(conversion)) return conversion;
-  const forbidden = operationComplaint(context.approver, caller, info);
+  const forbidden = authorizeOperation(context.approver, caller, info);
   if (forbidden !== undefined) return reject('forbidden', forbidden);
   const after = applyConversion(remaining, conversion);
   if (isRejection(after)) return reject('conflict', `the offers do not hold what it needs: ${after.message}`);

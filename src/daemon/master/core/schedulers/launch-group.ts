@@ -2,10 +2,10 @@
 import { isRejection } from '../../../../base/rejection.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { countOperation } from '../metrics/framework-counts.js';
-import { tellAgent } from '../tell/agent.js';
-import { groupComplaint } from '../validation/group.js';
-import { type PreparedTask, preparedExecutor } from '../validation/preparation.js';
-import { rightsComplaint } from '../validation/rights.js';
+import { sendToAgent } from '../tell/agent.js';
+import { validateGroupLaunch } from '../validation/group.js';
+import { type NormalizedTask, normalizeExecutor } from '../validation/preparation.js';
+import { authorizeLaunch } from '../validation/rights.js';
 import type { AcceptScope } from './accept-scope.js';
 import { validateAgentSupport } from './docker-semantics.js';
 import { admitExecutor, admitTask, refuseTask } from './launch.js';
@@ -22,12 +22,12 @@ export function launchGroup(scope: AcceptScope, operation: mesos.Offer_Operation
     refuseAll('operation ids are not for LAUNCH_GROUP');
     return;
   }
-  const executor = preparedExecutor(group.executor, framework.id, role);
+  const executor = normalizeExecutor(group.executor, framework.id, role);
   if (isRejection(executor)) {
     refuseAll(executor.message);
     return;
   }
-  const tasks: PreparedTask[] = [];
+  const tasks: NormalizedTask[] = [];
   for (const task of given) {
     const prepared = scope.preparation.prepare({ ...task, executor: task.executor ?? group.executor });
     if (isRejection(prepared)) {
@@ -38,16 +38,16 @@ export function launchGroup(scope: AcceptScope, operation: mesos.Offer_Operation
   }
   const { info } = framework;
   const forbidden = tasks
-    .map((task) => rightsComplaint(context.approver, scope.caller, { info, task: task.info, role }))
-    .find((complaint) => complaint !== undefined);
+    .map((task) => authorizeLaunch(context.approver, scope.caller, { info, task: task.info, role }))
+    .find((error) => error !== undefined);
   if (forbidden !== undefined) {
     refuseAll(forbidden, 'REASON_TASK_GROUP_UNAUTHORIZED');
     return;
   }
-  const complaint =
-    groupComplaint(scope, tasks, executor) ?? tasks.map((task) => validateAgentSupport(scope, task.info)).find(Boolean);
-  if (complaint !== undefined) {
-    refuseAll(complaint);
+  const error =
+    validateGroupLaunch(scope, tasks, executor) ?? tasks.map((task) => validateAgentSupport(scope, task.info)).find(Boolean);
+  if (error !== undefined) {
+    refuseAll(error);
     return;
   }
   const launch_executor = admitExecutor(scope, executor);
@@ -55,5 +55,5 @@ export function launchGroup(scope: AcceptScope, operation: mesos.Offer_Operation
   countOperation(framework, 'LAUNCH_GROUP');
   const infos = tasks.map(({ info }) => info);
   const run_tasks = { framework_info: framework.info, tasks: infos, executor, group: true, launch_executor };
-  tellAgent(context, agent, { run_tasks });
+  sendToAgent(context, agent, { run_tasks });
 }

@@ -11,13 +11,13 @@ import { ExecutorRecord } from '../model/holding.js';
 import { TaskRecord, taskOf } from '../model/task.js';
 import type { Context } from '../step/context.js';
 import { type MasterStatus, masterStatus } from '../tasks/status.js';
-import { addExecutor, enterTask } from '../tasks/tasks.js';
-import { tellAgent } from '../tell/agent.js';
-import { tellUpdate } from '../tell/framework.js';
-import { tell } from '../tell/tell.js';
-import type { PreparedTask } from '../validation/preparation.js';
-import { rightsComplaint } from '../validation/rights.js';
-import { launchComplaint } from '../validation/task.js';
+import { addExecutor, insertTask } from '../tasks/tasks.js';
+import { sendToAgent } from '../tell/agent.js';
+import { sendStatusUpdate } from '../tell/framework.js';
+import { publishChange } from '../tell/tell.js';
+import type { NormalizedTask } from '../validation/preparation.js';
+import { authorizeLaunch } from '../validation/rights.js';
+import { validateLaunch } from '../validation/task.js';
 import type { AcceptScope } from './accept-scope.js';
 import { validateAgentSupport, withDefaultHostUser } from './docker-semantics.js';
 
@@ -36,17 +36,17 @@ export function launchTasks(scope: AcceptScope, operation: mesos.Offer_Operation
   for (const task of prepared) if (!isRejection(task)) launchTask(scope, task);
 }
 
-function launchTask(scope: AcceptScope, prepared: PreparedTask): void {
+function launchTask(scope: AcceptScope, prepared: NormalizedTask): void {
   const { context, framework, agent } = scope;
   const task = prepared.info;
-  const forbidden = rightsComplaint(context.approver, scope.caller, { info: framework.info, task, role: scope.role });
+  const forbidden = authorizeLaunch(context.approver, scope.caller, { info: framework.info, task, role: scope.role });
   if (forbidden !== undefined) {
     refuseTask(scope, task, 'REASON_TASK_UNAUTHORIZED', forbidden);
     return;
   }
-  const complaint = launchComplaint(scope, prepared) ?? validateAgentSupport(scope, task);
-  if (complaint !== undefined) {
-    refuseTask(scope, task, 'REASON_TASK_INVALID', complaint);
+  const error = validateLaunch(scope, prepared) ?? validateAgentSupport(scope, task);
+  if (error !== undefined) {
+    refuseTask(scope, task, 'REASON_TASK_INVALID', error);
     return;
   }
   const { executor } = task;
@@ -54,16 +54,16 @@ function launchTask(scope: AcceptScope, prepared: PreparedTask): void {
   admitTask(scope, prepared);
   countOperation(framework, 'LAUNCH');
   const run_tasks = { framework_info: framework.info, tasks: [task], executor, group: false, launch_executor };
-  tellAgent(context, agent, { run_tasks });
+  sendToAgent(context, agent, { run_tasks });
 }
 
-/** Deducts the task's resources from the offers and records the task. `settleLaunches` accounts for its usage later. */
-export function admitTask(scope: AcceptScope, { info, resources }: PreparedTask): void {
+/** Deducts the task's resources from the offers and records the task. `flushLaunchAccounting` accounts for its usage later. */
+export function admitTask(scope: AcceptScope, { info, resources }: NormalizedTask): void {
   const { context, framework, agent } = scope;
   const record = new TaskRecord(taskOf(info, framework.wireId), resources, context.now.unixMs);
-  pay(scope, resources);
-  tell(context, { type: 'launch-judged', framework });
-  enterTask(context, framework, agent, record);
+  consume(scope, resources);
+  publishChange(context, { type: 'launch-judged', framework });
+  insertTask(context, framework, agent, record);
   scope.used.push(resources);
 }
 
@@ -75,7 +75,7 @@ export function admitExecutor(scope: AcceptScope, info: mesos.ExecutorInfo): boo
   const { context, framework, agent } = scope;
   if (agent.holdings.get(framework.id)?.executors.has(info.executor_id.value) === true) return false;
   const record = new ExecutorRecord(framework.id, agent.id, info, Resources.of(info.resources ?? []));
-  pay(scope, record.resources);
+  consume(scope, record.resources);
   addExecutor(context, framework, agent, record);
   return true;
 }
@@ -84,14 +84,14 @@ export function admitExecutor(scope: AcceptScope, info: mesos.ExecutorInfo): boo
  * Deducts resources from the offers. A shared volume is offered once, so further uses are allocated on top of the
  * offer.
  */
-function pay(scope: AcceptScope, resources: Resources): void {
+function consume(scope: AcceptScope, resources: Resources): void {
   if (resources.isEmpty) return;
   const { context, framework, agent, remaining } = scope;
-  const beside = resources.shared().filter((entry) => !holds(remaining, entry));
-  const paid = beside.isEmpty ? resources : resources.subtract(beside);
+  const extra = resources.shared().filter((entry) => !holds(remaining, entry));
+  const paid = extra.isEmpty ? resources : resources.subtract(extra);
   scope.remaining = remaining.subtract(paid);
   if (!paid.isEmpty) scope.paid.push(paid);
-  if (!beside.isEmpty) context.allocator.addAllocated(framework.id, agent.id, beside);
+  if (!extra.isEmpty) context.allocator.addAllocated(framework.id, agent.id, extra);
 }
 
 function holds(remaining: Resources, { kind, count, allocationRole }: ResourceEntry): boolean {
@@ -121,7 +121,7 @@ export function refuseLaunch(
   const ids = { taskId: task_id.value, agentId: agent_id.value, executorId: executor?.executor_id };
   const status = masterStatus(context, { ...ids, ...why });
   framework.refusedLaunches++;
-  tell(context, { type: 'launch-judged', framework, refusal: status });
+  publishChange(context, { type: 'launch-judged', framework, refusal: status });
   framework.calls.refuse('TASK', task_id.value, why.message ?? '');
-  tellUpdate(context, framework, status);
+  sendStatusUpdate(context, framework, status);
 }

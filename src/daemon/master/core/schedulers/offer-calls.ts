@@ -5,9 +5,9 @@ import type * as scheduler from '../../../../wire/gen/scheduler.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import { refusedSeconds, refusedUntilMs } from '../offers/filters.js';
 import { answerInverseOffer } from '../offers/inverse-offer-book.js';
-import { recoverOffered, takeOffer } from '../offers/offer-book.js';
+import { recoverOffered, removeOffer } from '../offers/offer-book.js';
 import type { Context } from '../step/context.js';
-import { tell } from '../tell/tell.js';
+import { publishChange } from '../tell/tell.js';
 
 /** Declines offers. Unknown offers and those of other frameworks are ignored. */
 export function declineOffers(
@@ -25,7 +25,7 @@ export function declineOffers(
       continue;
     }
     framework.count('offers/declined');
-    takeOffer(context, offer, ending);
+    removeOffer(context, offer, ending);
     recoverOffered(context, offer, untilMs);
   }
 }
@@ -39,7 +39,7 @@ export function handleDecline(context: Context, framework: FrameworkRecord, decl
  * Returns the roles that a call applies to; an empty list means all. Drops the call and returns undefined if a role is
  * not subscribed.
  */
-function rolesMeant(
+function resolveRoles(
   context: Context,
   framework: FrameworkRecord,
   roles: readonly string[],
@@ -54,21 +54,21 @@ function rolesMeant(
 
 export function handleSuppress(context: Context, framework: FrameworkRecord, roles: readonly string[]): void {
   context.counters.add('messages_suppress_offers');
-  const meant = rolesMeant(context, framework, roles);
+  const meant = resolveRoles(context, framework, roles);
   if (meant === undefined) return;
   framework.setSuppressedRoles(new Set([...framework.suppressedRoles, ...meant]));
   context.allocator.suppressRoles(framework.id, meant);
-  tell(context, { type: 'framework-changed', framework, reason: 'CHANGED' });
+  publishChange(context, { type: 'framework-changed', framework, reason: 'CHANGED' });
 }
 
 export function handleRevive(context: Context, framework: FrameworkRecord, roles: readonly string[]): void {
   context.counters.add('messages_revive_offers');
-  const meant = rolesMeant(context, framework, roles);
+  const meant = resolveRoles(context, framework, roles);
   if (meant === undefined) return;
   const revived = new Set(meant);
   framework.setSuppressedRoles(new Set([...framework.suppressedRoles].filter((role) => !revived.has(role))));
   context.allocator.reviveRoles(framework.id, meant);
-  tell(context, { type: 'framework-changed', framework, reason: 'CHANGED' });
+  publishChange(context, { type: 'framework-changed', framework, reason: 'CHANGED' });
   context.allocation.requestNow(context.now.monotonicMs, 'all');
 }
 

@@ -9,10 +9,10 @@ import type * as scheduler from '../../../../wire/gen/scheduler.js';
 import type { AgentRecord } from '../model/agent.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { OperationRecord } from '../model/operation.js';
-import { acknowledgeOperation, countEnding } from '../operations/book.js';
+import { acknowledgeOperation, countOperationOutcome } from '../operations/book.js';
 import type { Context } from '../step/context.js';
-import { tellOperation } from '../tell/framework.js';
-import { nameOf } from './call-subject.js';
+import { sendOperationUpdate } from '../tell/framework.js';
+import { operationName } from './call-subject.js';
 
 export function refuseOperation(
   context: Context,
@@ -20,15 +20,15 @@ export function refuseOperation(
   operation: mesos.Offer_Operation,
   message: string,
 ): void {
-  countEnding(context, operation, 'OPERATION_ERROR');
+  countOperationOutcome(context, operation, 'OPERATION_ERROR');
   context.outbox.log('warn', 'operation refused', {
     frameworkId: framework.id,
     operation: operation.type,
     reason: message,
   });
-  framework.calls.refuse('OPERATION', nameOf(operation), message);
+  framework.calls.refuse('OPERATION', operationName(operation), message);
   if (operation.id === undefined) return;
-  tellOperation(context, framework, { operation_id: operation.id, state: 'OPERATION_ERROR', message });
+  sendOperationUpdate(context, framework, { operation_id: operation.id, state: 'OPERATION_ERROR', message });
 }
 
 /**

@@ -8,15 +8,15 @@ import type * as scheduler from '../../../../wire/gen/scheduler.js';
 import { MAX_RECONCILIATIONS, MAX_WAITING_RECONCILIATIONS } from '../limits.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { Context } from '../step/context.js';
-import type { Job } from '../step/jobs.js';
-import { agentTurn } from '../step/turns.js';
-import { lossState, masterStatus, presentStatus } from '../tasks/status.js';
-import { tellOperation, tellUpdate } from '../tell/framework.js';
+import type { WorkIterator } from '../step/jobs.js';
+import { agentQueueKey } from '../step/turns.js';
+import { lossState, masterStatus, currentTaskStatus } from '../tasks/status.js';
+import { sendOperationUpdate, sendStatusUpdate } from '../tell/framework.js';
 
 export function handleReconcile(context: Context, framework: FrameworkRecord, call: scheduler.Call_Reconcile): void {
   context.counters.add('messages_reconcile_tasks');
-  const asked = call.tasks ?? [];
-  const work = asked.length === 0 ? reconcileAll(context, framework) : reconcileEach(context, framework, asked);
+  const requested = call.tasks ?? [];
+  const work = requested.length === 0 ? reconcileAll(context, framework) : reconcileEach(context, framework, requested);
   begin(context, framework, work);
 }
 
@@ -25,14 +25,14 @@ export function mayReconcile(framework: FrameworkRecord): boolean {
   return framework.reconciliations.size < MAX_RECONCILIATIONS;
 }
 
-function begin(context: Context, framework: FrameworkRecord, work: Job): void {
+function begin(context: Context, framework: FrameworkRecord, work: WorkIterator): void {
   framework.reconciliations.add(work);
-  context.jobs.add(whileRead(framework, work));
+  context.jobs.add(withBackPressure(framework, work));
 }
 
 /** Resumes paused reconciliations after the scheduler has drained its stream. */
 export function continueReconciliations(context: Context, framework: FrameworkRecord): void {
-  for (const work of framework.reconciliations) context.jobs.add(whileRead(framework, work));
+  for (const work of framework.reconciliations) context.jobs.add(withBackPressure(framework, work));
 }
 
 /**
@@ -40,7 +40,7 @@ export function continueReconciliations(context: Context, framework: FrameworkRe
  * overflow the stream. Only a limited number of reconciliations pause, so a scheduler that keeps requesting without
  * reading is still disconnected.
  */
-function* whileRead(framework: FrameworkRecord, work: Job): Generator<void, void> {
+function* withBackPressure(framework: FrameworkRecord, work: WorkIterator): Generator<void, void> {
   while (!framework.backPressured || framework.reconciliations.size > MAX_WAITING_RECONCILIATIONS) {
     if (work.next().done === true) {
       framework.reconciliations.delete(work);
@@ -54,7 +54,7 @@ function* reconcileAll(context: Context, framework: FrameworkRecord): Generator<
   const { stream } = framework;
   for (const task of framework.tasks.values()) {
     if (framework.stream !== stream) return;
-    tellUpdate(context, framework, presentStatus(context, task, 'REASON_RECONCILIATION'));
+    sendStatusUpdate(context, framework, currentTaskStatus(context, task, 'REASON_RECONCILIATION'));
     yield;
   }
 }
@@ -62,10 +62,10 @@ function* reconcileAll(context: Context, framework: FrameworkRecord): Generator<
 function* reconcileEach(
   context: Context,
   framework: FrameworkRecord,
-  asked: readonly scheduler.Call_Reconcile_Task[],
+  requested: readonly scheduler.Call_Reconcile_Task[],
 ): Generator<void, void> {
   const { stream } = framework;
-  for (const { task_id, agent_id } of asked) {
+  for (const { task_id, agent_id } of requested) {
     if (framework.stream !== stream) return;
     reconcileTask(context, framework, task_id.value, agent_id?.value);
     yield;
@@ -77,14 +77,14 @@ export function reconcileTask(
   context: Context,
   framework: FrameworkRecord,
   taskId: string,
-  askedAgentId: string | undefined,
+  requestedAgentId: string | undefined,
 ): void {
   const task = framework.tasks.get(taskId);
   if (task !== undefined) {
-    tellUpdate(context, framework, presentStatus(context, task, 'REASON_RECONCILIATION'));
+    sendStatusUpdate(context, framework, currentTaskStatus(context, task, 'REASON_RECONCILIATION'));
     return;
   }
-  const agentId = askedAgentId ?? framework.unreachableTasks.get(taskId)?.agentId;
+  const agentId = requestedAgentId ?? framework.unreachableTasks.get(taskId)?.agentId;
   if (isUndecided(context, agentId)) return;
   const state = stateOfUnknownTask(context, agentId);
   const status = masterStatus(context, {
@@ -95,7 +95,7 @@ export function reconcileTask(
     message: MESSAGE_OF_STATE[state],
     unreachableTime: agentId === undefined ? undefined : context.state.unreachableAgents.get(agentId),
   });
-  tellUpdate(context, framework, status);
+  sendStatusUpdate(context, framework, status);
 }
 
 /**
@@ -105,7 +105,7 @@ export function reconcileTask(
 function isUndecided(context: Context, agentId: string | undefined): boolean {
   const { recoveredAgents } = context.state;
   if (agentId === undefined) return recoveredAgents.size > 0;
-  return recoveredAgents.has(agentId) || context.turns.isBusy(agentTurn(agentId));
+  return recoveredAgents.has(agentId) || context.turns.isBusy(agentQueueKey(agentId));
 }
 
 type UnknownTaskState = 'TASK_GONE' | 'TASK_UNREACHABLE' | 'TASK_GONE_BY_OPERATOR' | 'TASK_UNKNOWN';
@@ -133,26 +133,26 @@ export function handleReconcileOperations(
 ): void {
   context.counters.add('messages_reconcile_operations');
   const all = Array.from(framework.operations.keys(), (value) => ({ operation_id: { value } }));
-  const asked = call.operations ?? [];
-  const isAsked = asked.length > 0;
-  begin(context, framework, reconcileOperations(context, framework, isAsked ? asked : all, isAsked));
+  const requested = call.operations ?? [];
+  const isExplicit = requested.length > 0;
+  begin(context, framework, reconcileOperations(context, framework, isExplicit ? requested : all, isExplicit));
 }
 
 /**
- * Sends one update per operation. If the scheduler listed them explicitly (`isAsked`), unknown ones get an update too.
+ * Sends one update per operation. If the scheduler listed them explicitly (`isExplicit`), unknown ones get an update too.
  */
 function* reconcileOperations(
   context: Context,
   framework: FrameworkRecord,
   operations: readonly scheduler.Call_ReconcileOperations_Operation[],
-  isAsked: boolean,
+  isExplicit: boolean,
 ): Generator<void, void> {
   const { stream } = framework;
   for (const operation of operations) {
     if (framework.stream !== stream) return;
     const known = framework.operations.get(operation.operation_id.value);
-    if (known !== undefined) tellOperation(context, framework, { ...known.status, uuid: undefined });
-    else if (isAsked) tellOperation(context, framework, statusOfUnknownOperation(context, operation));
+    if (known !== undefined) sendOperationUpdate(context, framework, { ...known.status, uuid: undefined });
+    else if (isExplicit) sendOperationUpdate(context, framework, statusOfUnknownOperation(context, operation));
     yield;
   }
 }

@@ -5,12 +5,12 @@
 import type { Rejection } from '../../../../base/rejection.js';
 import type { Caller } from '../../../../security/caller.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
-import type { Refusal } from '../model/call-log.js';
+import type { CallRejection } from '../model/call-log.js';
 import type { RequestId } from '../protocol.js';
 import type { Context } from '../step/context.js';
-import { subjectOf } from './call-subject.js';
+import { summarizeCall } from './call-subject.js';
 
-export interface AskedCall {
+export interface SchedulerRequest {
   readonly requestId: RequestId;
   readonly caller: Caller;
   readonly call: scheduler.Call;
@@ -18,12 +18,12 @@ export interface AskedCall {
 
 export function refuseCall(
   context: Context,
-  { requestId, call }: AskedCall,
+  { requestId, call }: SchedulerRequest,
   status: 400 | 403 | 409 | 501 | 503,
   rejection: Rejection,
 ): void {
   context.outbox.refuse(requestId, status, rejection);
-  rememberRefusal(context, call, rejection);
+  logRejectedCall(context, call, rejection);
 }
 
 const INVALID_COUNTERS: Readonly<Partial<Record<scheduler.Call_Type, string>>> = {
@@ -33,15 +33,15 @@ const INVALID_COUNTERS: Readonly<Partial<Record<scheduler.Call_Type, string>>> =
 };
 
 /** Records a call that was refused before it reached the core. */
-export function handleMalformedCall(context: Context, call: scheduler.Call, refusal: Refusal): void {
+export function handleMalformedCall(context: Context, call: scheduler.Call, refusal: CallRejection): void {
   const counter = INVALID_COUNTERS[call.type ?? 'UNKNOWN'];
   if (counter !== undefined) context.counters.add(counter);
-  rememberRefusal(context, call, refusal);
+  logRejectedCall(context, call, refusal);
 }
 
 /** Adds a rejected call to the log of the active or completed framework that it names. */
-export function rememberRefusal({ state, now }: Context, call: scheduler.Call, refusal: Refusal): void {
+export function logRejectedCall({ state, now }: Context, call: scheduler.Call, refusal: CallRejection): void {
   const id = call.framework_id?.value ?? call.subscribe?.framework_info.id?.value ?? '';
   const framework = state.frameworks.get(id) ?? state.completedFrameworks.get(id);
-  framework?.calls.addRefused(subjectOf(call), now.unixMs, refusal);
+  framework?.calls.addRefused(summarizeCall(call), now.unixMs, refusal);
 }

@@ -6,18 +6,18 @@ import { isRejection, reject } from '../../../../base/rejection.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { addFramework, disconnectFramework, FAILED_OVER, reconnectFramework } from '../frameworks/lifecycle.js';
 import { recordDisconnection, recordFramework } from '../frameworks/registration.js';
-import { awaitReturn, failoverTimeoutMs } from '../frameworks/removal.js';
+import { startFailoverTimer, failoverTimeoutMs } from '../frameworks/removal.js';
 import { MIN_GRACE_MS } from '../limits.js';
-import type { FrameworkFacts, FrameworkRecord } from '../model/framework.js';
+import type { FrameworkSettings, FrameworkRecord } from '../model/framework.js';
 import type { ConnectionId, MasterEvent, RequestId } from '../protocol.js';
 import type { Context } from '../step/context.js';
-import { frameworkTurn } from '../step/turns.js';
-import { tell } from '../tell/tell.js';
-import { checkedFacts } from '../validation/framework.js';
-import { principalComplaint, registrationComplaint } from '../validation/rights.js';
-import { subjectOf } from './call-subject.js';
+import { frameworkQueueKey } from '../step/turns.js';
+import { publishChange } from '../tell/tell.js';
+import { parseFrameworkSettings } from '../validation/framework.js';
+import { validateFrameworkPrincipal, authorizeRegistration } from '../validation/rights.js';
+import { summarizeCall } from './call-subject.js';
 import { continueReconciliations } from './reconcile.js';
-import { refuseCall, rememberRefusal } from './refuse-call.js';
+import { refuseCall, logRejectedCall } from './refuse-call.js';
 
 type SubscribeEvent = Extract<MasterEvent, { kind: 'scheduler-subscribe' }>;
 
@@ -26,7 +26,7 @@ interface Subscription extends Pick<SubscribeEvent, 'call' | 'caller' | 'driver'
   readonly connectionId: ConnectionId;
   readonly streamId: string;
   readonly frameworkId: string;
-  readonly facts: FrameworkFacts;
+  readonly facts: FrameworkSettings;
 }
 
 export function handleSubscribe(context: Context, event: SubscribeEvent): void {
@@ -39,29 +39,29 @@ export function handleSubscribe(context: Context, event: SubscribeEvent): void {
     return;
   }
   const wanted = withPrincipal(subscribe.framework_info, caller.principal);
-  const another = principalComplaint(caller, wanted);
+  const another = validateFrameworkPrincipal(caller, wanted);
   if (another !== undefined) {
     refuseCall(context, event, 400, reject('invalid', `Failed to validate scheduler::Call: ${another}`));
     return;
   }
-  const facts = checkedFacts(context.config, wanted, subscribe.suppressed_roles, subscribe.offer_constraints);
+  const facts = parseFrameworkSettings(context.config, wanted, subscribe.suppressed_roles, subscribe.offer_constraints);
   if (isRejection(facts)) {
     fail(context, event, facts.message);
     return;
   }
-  const forbidden = registrationComplaint(context.approver, caller, wanted);
+  const forbidden = authorizeRegistration(context.approver, caller, wanted);
   if (forbidden !== undefined) {
     fail(context, event, forbidden);
     return;
   }
   const frameworkId = given === '' ? context.state.newFrameworkId() : given;
-  if (context.turns.isFull(frameworkTurn(frameworkId))) {
+  if (context.turns.isFull(frameworkQueueKey(frameworkId))) {
     context.outbox.refuseUnavailable(requestId, 'too many changes of this framework are waiting: try again later');
     return;
   }
   context.state.waitingStreams.add(connectionId);
-  context.turns.take(frameworkTurn(frameworkId), (done) =>
-    subscribeInTurn(context, { requestId, connectionId, streamId, caller, call, driver, frameworkId, facts }, done),
+  context.turns.take(frameworkQueueKey(frameworkId), (done) =>
+    processSubscription(context, { requestId, connectionId, streamId, caller, call, driver, frameworkId, facts }, done),
   );
 }
 
@@ -70,26 +70,26 @@ function withPrincipal(info: mesos.FrameworkInfo, principal: string | undefined)
   return (info.principal ?? '') === '' && principal !== undefined ? { ...info, principal } : info;
 }
 
-function subscribeInTurn(context: Context, subscription: Subscription, done: () => void): void {
+function processSubscription(context: Context, subscription: Subscription, done: () => void): void {
   const { state } = context;
   const { frameworkId } = subscription;
-  const objection = state.tombstones.has(frameworkId)
+  const errorMessage = state.tombstones.has(frameworkId)
     ? 'Framework has been removed'
-    : objectionOfKnown(state.frameworks.get(frameworkId), subscription);
-  if (objection !== undefined) {
-    failInTurn(context, subscription, objection);
+    : validateResubscription(state.frameworks.get(frameworkId), subscription);
+  if (errorMessage !== undefined) {
+    failQueued(context, subscription, errorMessage);
     done();
     return;
   }
   const facts = keepFixed(state.frameworks.get(frameworkId), frameworkId, subscription.facts);
   recordFramework(context, frameworkId, facts.info, (refused) => {
     if (refused === undefined) accept(context, { ...subscription, facts });
-    else failInTurn(context, subscription, `the registry refused the framework: ${refused}`);
+    else failQueued(context, subscription, `the registry refused the framework: ${refused}`);
     done();
   });
 }
 
-function objectionOfKnown(
+function validateResubscription(
   known: FrameworkRecord | undefined,
   { caller, driver, facts: { info } }: Subscription,
 ): string | undefined {
@@ -105,7 +105,7 @@ function objectionOfKnown(
 }
 
 /** `user` and `checkpoint` stay as they were at the first subscription, whatever a later one says. */
-function keepFixed(known: FrameworkRecord | undefined, frameworkId: string, facts: FrameworkFacts): FrameworkFacts {
+function keepFixed(known: FrameworkRecord | undefined, frameworkId: string, facts: FrameworkSettings): FrameworkSettings {
   const { user, checkpoint } = known?.info ?? facts.info;
   return { ...facts, info: { ...facts.info, id: { value: frameworkId }, user, checkpoint } };
 }
@@ -124,11 +124,11 @@ function accept(context: Context, subscription: Subscription): void {
     ...(driver === undefined ? {} : { driver: driver.pid }),
   });
   const framework = context.state.frameworks.get(frameworkId);
-  framework?.calls.addDone(subjectOf(call), context.now.unixMs);
+  framework?.calls.addDone(summarizeCall(call), context.now.unixMs);
   framework?.count('calls');
   framework?.count('calls/subscribe');
   const overflow = endWaiting(context, connectionId);
-  if (overflow !== undefined) handleClosed(context, connectionId, overflow);
+  if (overflow !== undefined) handleSchedulerClosed(context, connectionId, overflow);
 }
 
 /**
@@ -143,7 +143,7 @@ function endWaiting(context: Context, connectionId: ConnectionId): boolean | und
   return overflow;
 }
 
-function failInTurn(context: Context, subscription: Subscription, message: string): void {
+function failQueued(context: Context, subscription: Subscription, message: string): void {
   fail(context, subscription, message);
   endWaiting(context, subscription.connectionId);
 }
@@ -157,11 +157,11 @@ function fail(
   context.outbox.schedulerEvent(where.connectionId, { type: 'ERROR', error: { message } });
   context.outbox.closeStream(where.connectionId);
   context.outbox.log('warn', 'subscription refused', { reason: message });
-  rememberRefusal(context, where.call, { message });
+  logRejectedCall(context, where.call, { message });
 }
 
 /** Handles a scheduler stream that either side has closed. */
-export function handleClosed(context: Context, connectionId: ConnectionId, overflow: boolean): void {
+export function handleSchedulerClosed(context: Context, connectionId: ConnectionId, overflow: boolean): void {
   const framework = context.state.frameworksByStream.get(connectionId);
   if (framework === undefined) {
     if (context.state.waitingStreams.has(connectionId)) context.state.closedWhileWaiting.set(connectionId, overflow);
@@ -170,17 +170,17 @@ export function handleClosed(context: Context, connectionId: ConnectionId, overf
   disconnectFramework(context, framework);
   const graceMs = Math.max(failoverTimeoutMs(framework), overflow ? MIN_GRACE_MS : 0);
   context.outbox.log('info', 'framework disconnected', { frameworkId: framework.id, graceMs, overflow });
-  awaitReturn(context, framework, graceMs);
-  tell(context, { type: 'framework-changed', framework, reason: 'DISCONNECTED' });
+  startFailoverTimer(context, framework, graceMs);
+  publishChange(context, { type: 'framework-changed', framework, reason: 'DISCONNECTED' });
   if (graceMs > 0) recordDisconnection(context, framework);
 }
 
-export function handleBacklog(context: Context, connectionId: ConnectionId, high: boolean): void {
+export function handleSchedulerBacklog(context: Context, connectionId: ConnectionId, high: boolean): void {
   const framework = context.state.frameworksByStream.get(connectionId);
   if (framework === undefined || framework.backPressured === high) return;
   framework.backPressured = high;
   context.allocator.setBackPressure(framework.id, high);
-  tell(context, { type: 'framework-changed', framework, reason: 'CHANGED' });
+  publishChange(context, { type: 'framework-changed', framework, reason: 'CHANGED' });
   if (high) return;
   continueReconciliations(context, framework);
   context.allocation.requestNow(context.now.monotonicMs, 'all');

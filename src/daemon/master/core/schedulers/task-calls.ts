@@ -11,10 +11,10 @@ import type { FrameworkRecord } from '../model/framework.js';
 import type { TaskRecord } from '../model/task.js';
 import type { Context } from '../step/context.js';
 import { completeTask } from '../tasks/tasks.js';
-import { tellAgent } from '../tell/agent.js';
+import { sendToAgent } from '../tell/agent.js';
 import { reconcileTask } from './reconcile.js';
 
-const AGENT_AWAY = 'the agent is not connected';
+const AGENT_DISCONNECTED = 'the agent is not connected';
 
 /** Kills a live task. For an unknown task, sends a reconciliation update instead. */
 export function handleKill(context: Context, framework: FrameworkRecord, kill: scheduler.Call_Kill): void {
@@ -52,7 +52,7 @@ export function killLiveTask(context: Context, task: TaskRecord, kill_policy: me
     agent.pendingKills.set(frameworkId, kills.set(task.id, kill_policy));
   }
   const { framework_id, task_id } = task.message;
-  if (tellAgent(context, agent, { kill_task: { framework_id, task_id, kill_policy } })) return;
+  if (sendToAgent(context, agent, { kill_task: { framework_id, task_id, kill_policy } })) return;
   const fields = { frameworkId, taskId: task.id, agentId: task.agentId };
   context.outbox.log('info', 'kill waits for the agent to re-register', fields);
 }
@@ -74,11 +74,11 @@ export function handleAcknowledge(
     context.counters.add('invalid_status_update_acknowledgements');
     const fields = { frameworkId: framework.id, taskId: task_id.value, agentId: agent_id.value };
     context.outbox.log('warn', 'acknowledgement dropped', fields);
-    framework.calls.drop(agent?.link === undefined ? AGENT_AWAY : 'no update of the task was sent');
+    framework.calls.drop(agent?.link === undefined ? AGENT_DISCONNECTED : 'no update of the task was sent');
     return;
   }
   context.counters.add('valid_status_update_acknowledgements');
-  tellAgent(context, agent, {
+  sendToAgent(context, agent, {
     acknowledge_update: { framework_id: framework.wireId, task_id, uuid },
   });
   if (task === undefined || task.agentId !== agent.id) return;
@@ -94,10 +94,10 @@ export function handleShutdownExecutor(
 ): void {
   const agent = context.state.agents.get(agent_id.value);
   const message = { shutdown_executor: { framework_id: { value: framework.id }, executor_id } };
-  if (agent === undefined || !tellAgent(context, agent, message)) {
+  if (agent === undefined || !sendToAgent(context, agent, message)) {
     const fields = { frameworkId: framework.id, executorId: executor_id.value, agentId: agent_id.value };
     context.outbox.log('warn', 'executor shutdown dropped: the agent is not there', fields);
-    framework.calls.drop(AGENT_AWAY);
+    framework.calls.drop(AGENT_DISCONNECTED);
   }
 }
 
@@ -110,7 +110,7 @@ export function handleMessage(
   context.counters.add('messages_framework_to_executor');
   const agent = context.state.agents.get(agent_id.value);
   const message = { framework_message: { framework_id: { value: framework.id }, executor_id, data } };
-  const isSent = agent !== undefined && tellAgent(context, agent, message);
-  if (!isSent) framework.calls.drop(AGENT_AWAY);
+  const isSent = agent !== undefined && sendToAgent(context, agent, message);
+  if (!isSent) framework.calls.drop(AGENT_DISCONNECTED);
   context.counters.add(isSent ? 'valid_framework_to_executor_messages' : 'invalid_framework_to_executor_messages');
 }

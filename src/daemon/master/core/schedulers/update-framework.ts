@@ -9,50 +9,50 @@ import { updateFramework } from '../frameworks/lifecycle.js';
 import { recordFramework } from '../frameworks/registration.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { Context } from '../step/context.js';
-import { frameworkTurn } from '../step/turns.js';
-import { checkedFacts } from '../validation/framework.js';
-import { registrationComplaint } from '../validation/rights.js';
-import { subjectOf } from './call-subject.js';
-import { type AskedCall, refuseCall } from './refuse-call.js';
+import { frameworkQueueKey } from '../step/turns.js';
+import { parseFrameworkSettings } from '../validation/framework.js';
+import { authorizeRegistration } from '../validation/rights.js';
+import { summarizeCall } from './call-subject.js';
+import { type SchedulerRequest, refuseCall } from './refuse-call.js';
 
 export function handleUpdateFramework(
   context: Context,
   framework: FrameworkRecord,
-  asked: AskedCall,
+  request: SchedulerRequest,
   update: scheduler.Call_UpdateFramework,
 ): void {
   const info: mesos.FrameworkInfo = { ...update.framework_info, id: { value: framework.id } };
   if ((info.principal ?? '') === '') info.principal = framework.info.principal;
   const checked =
     fixedFieldsRejection(framework.info, info) ??
-    checkedFacts(context.config, info, update.suppressed_roles, update.offer_constraints);
+    parseFrameworkSettings(context.config, info, update.suppressed_roles, update.offer_constraints);
   if (isRejection(checked)) {
-    refuseCall(context, asked, 400, checked);
+    refuseCall(context, request, 400, checked);
     return;
   }
-  const forbidden = registrationComplaint(context.approver, asked.caller, info);
+  const forbidden = authorizeRegistration(context.approver, request.caller, info);
   if (forbidden !== undefined) {
-    refuseCall(context, asked, 403, reject('forbidden', forbidden));
+    refuseCall(context, request, 403, reject('forbidden', forbidden));
     return;
   }
-  const turn = frameworkTurn(framework.id);
+  const turn = frameworkQueueKey(framework.id);
   if (context.turns.isFull(turn)) {
     const message = 'too many changes of this framework are waiting: try again later';
-    refuseCall(context, asked, 503, reject('unavailable', message));
+    refuseCall(context, request, 503, reject('unavailable', message));
     return;
   }
   context.turns.take(turn, (done) => {
     if (context.state.frameworks.get(framework.id) !== framework || framework.removing) {
-      refuseCall(context, asked, 409, reject('conflict', 'the framework was removed meanwhile'));
+      refuseCall(context, request, 409, reject('conflict', 'the framework was removed meanwhile'));
       done();
       return;
     }
-    recordFramework(context, framework.id, info, (objection) => {
-      if (objection === undefined) {
-        context.outbox.respond(asked.requestId, 200);
-        framework.calls.addDone(subjectOf(asked.call), context.now.unixMs);
+    recordFramework(context, framework.id, info, (error) => {
+      if (error === undefined) {
+        context.outbox.respond(request.requestId, 200);
+        framework.calls.addDone(summarizeCall(request.call), context.now.unixMs);
         updateFramework(context, framework, checked);
-      } else refuseCall(context, asked, 409, reject('conflict', `the registry refused: ${objection}`));
+      } else refuseCall(context, request, 409, reject('conflict', `the registry refused: ${error}`));
       done();
     });
   });

@@ -10,14 +10,14 @@ import type { Allocator } from '../../../../offers/allocator/allocator.js';
 import type { Approver } from '../../../../security/rules/approver.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { Counters } from '../metrics/counters.js';
-import { Happenings } from '../metrics/happenings.js';
+import { EventCounters } from '../metrics/happenings.js';
 import type { MasterCoreConfig, MasterCoreOptions } from '../options.js';
-import { Jobs } from './jobs.js';
+import { IncrementalWork } from './jobs.js';
 import { Outbox } from './outbox.js';
 import { RegistryChanges } from './registry-changes.js';
 import { RemovalLimiter } from './removal-limiter.js';
 import { MasterState } from './state.js';
-import { Turns } from './turns.js';
+import { KeyedQueue } from './turns.js';
 import { Watchers } from './watchers.js';
 
 export class Context {
@@ -30,10 +30,10 @@ export class Context {
   readonly timers = new Timers<() => void>();
   readonly outbox = new Outbox();
   readonly registry = new RegistryChanges(this.outbox);
-  readonly turns = new Turns();
-  readonly jobs = new Jobs();
+  readonly turns = new KeyedQueue();
+  readonly jobs = new IncrementalWork();
   readonly counters = new Counters();
-  readonly happenings = new Happenings();
+  readonly happenings = new EventCounters();
   readonly watchers = new Watchers();
   readonly allocation: AllocationSchedule;
   readonly removals: RemovalLimiter;
@@ -54,7 +54,7 @@ export class Context {
   }
 
   /** Returns whether the node may register under this agent id: it owns the id, or the id has no owner. */
-  mayBe(nodeId: string | undefined, agentId: string): boolean {
+  mayUseAgentId(nodeId: string | undefined, agentId: string): boolean {
     const owner = this.#ownerOf?.(agentId);
     return owner === undefined || owner === nodeId;
   }

@@ -3,16 +3,16 @@
  * `next` call is one unit of work. Iterators run one at a time in FIFO order. Each unit must re-read the state and
  * leave it consistent, because events are handled between slices.
  */
-export type Job = Iterator<void, void>;
+export type WorkIterator = Iterator<void, void>;
 
-export class Jobs {
-  #queue: Job[] = [];
+export class IncrementalWork {
+  #queue: WorkIterator[] = [];
 
   get isIdle(): boolean {
     return this.#queue.length === 0;
   }
 
-  add(job: Job): void {
+  add(job: WorkIterator): void {
     this.#queue.push(job);
   }
 

@@ -14,9 +14,9 @@ import type { OfferRecord } from '../model/offer.js';
 import { PagedMap } from '../model/paged.js';
 import { RecoveredAgents } from '../model/recovered-agents.js';
 import type { TaskRecord } from '../model/task.js';
-import type { LostAgent } from '../model/view.js';
+import type { UnreachableAgentDetails } from '../model/view.js';
 import type { ConnectionId, Deactivation } from '../protocol.js';
-import type { Eyes } from '../validation/eyes.js';
+import type { ViewAuthorizer } from '../validation/eyes.js';
 
 /** The state of one channel of an agent link. */
 export interface Channel {
@@ -53,7 +53,7 @@ export class MasterState {
   readonly lastReported = new WeakMap<FrameworkRecord, TaskRecord>();
   readonly unreachableAgents = new Map<string, mesos.TimeInfo>();
   /** Last known details of a limited number of unreachable agents, oldest first. */
-  readonly lostAgents = new Map<string, LostAgent>();
+  readonly lostAgents = new Map<string, UnreachableAgentDetails>();
   readonly goneAgents = new Map<string, mesos.TimeInfo>();
   /** Positive weights by role. The default is 1. */
   readonly weights = new Map<string, number>();
@@ -85,7 +85,7 @@ export class MasterState {
   /** Subscribers of the operator stream, oldest first. */
   readonly operators = new Map<ConnectionId, HeartbeatRound>();
   /** View authorizers of the operator subscribers with restricted visibility. */
-  readonly operatorEyes = new Map<ConnectionId, Eyes>();
+  readonly operatorEyes = new Map<ConnectionId, ViewAuthorizer>();
   /** Heartbeat batches by their offset within the interval, in multiples of `HEARTBEAT_ROUND_MS`. */
   readonly heartbeatRounds = new Map<number, HeartbeatRound>();
   /** Operators that subscribed during this step. They get their initial snapshot at the end of the step. */

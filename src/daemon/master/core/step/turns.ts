@@ -5,14 +5,14 @@
 import { assert } from '../../../../base/assert.js';
 import { MAX_WAITING_CHANGES } from '../limits.js';
 
-export const agentTurn = (agentId: string): string => `agent/${agentId}`;
-export const frameworkTurn = (frameworkId: string): string => `framework/${frameworkId}`;
+export const agentQueueKey = (agentId: string): string => `agent/${agentId}`;
+export const frameworkQueueKey = (frameworkId: string): string => `framework/${frameworkId}`;
 
-type Turn = (done: () => void) => void;
+type QueuedChange = (done: () => void) => void;
 
-export class Turns {
+export class KeyedQueue {
   /** The changes queued behind the running one, by key. */
-  readonly #waiting = new Map<string, Turn[]>();
+  readonly #waiting = new Map<string, QueuedChange[]>();
 
   isBusy(key: string): boolean {
     return this.#waiting.has(key);
@@ -23,20 +23,20 @@ export class Turns {
     return (this.#waiting.get(key)?.length ?? 0) >= MAX_WAITING_CHANGES;
   }
 
-  /** Runs `turn` at once or after its predecessors. `turn` calls `done` exactly once, now or later. */
-  take(key: string, turn: Turn): void {
+  /** Runs `change` at once or after its predecessors. `change` calls `done` exactly once, now or later. */
+  take(key: string, change: QueuedChange): void {
     const waiting = this.#waiting.get(key);
     if (waiting !== undefined) {
-      waiting.push(turn);
+      waiting.push(change);
       return;
     }
     this.#waiting.set(key, []);
-    this.#run(key, turn);
+    this.#run(key, change);
   }
 
-  #run(key: string, turn: Turn): void {
+  #run(key: string, change: QueuedChange): void {
     let over = false;
-    turn(() => {
+    change(() => {
       assert(!over, 'a turn ends once');
       over = true;
       const next = this.#waiting.get(key)?.shift();

@@ -5,27 +5,27 @@
 import type { TimerHandle } from '../../../../base/timers.js';
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import { Counters } from '../metrics/counters.js';
-import { Happenings } from '../metrics/happenings.js';
+import { EventCounters } from '../metrics/happenings.js';
 import type { MasterView } from '../model/view.js';
 import type { ConnectionId } from '../protocol.js';
-import type { Eyes } from '../validation/eyes.js';
-import type { Job } from './jobs.js';
+import type { ViewAuthorizer } from '../validation/eyes.js';
+import type { WorkIterator } from './jobs.js';
 
 export type WatchedKind = Exclude<api.Kind, 'UNKNOWN_KIND'>;
 /** A category of events. COUNTED events go to subscribers that watch every kind. */
-export type Interest = WatchedKind | 'COUNTS';
+export type WatchInterest = WatchedKind | 'COUNTS';
 
 export const WATCHED_KINDS: readonly WatchedKind[] = ['AGENTS', 'FRAMEWORKS', 'TASKS', 'OFFERS', 'ROLES'];
 
 export interface Watcher {
   readonly connectionId: ConnectionId;
-  readonly audience: Audience;
-  readonly interests: ReadonlySet<Interest>;
+  readonly audience: SubscriberGroup;
+  readonly interests: ReadonlySet<WatchInterest>;
   readonly endsAfterOpening: boolean;
   /** Sends SUBSCRIBED and starts a fresh snapshot. */
   readonly begin: () => void;
   /** The remaining work of the initial snapshot. Undefined after SNAPSHOT_END. */
-  opening: Job | undefined;
+  opening: WorkIterator | undefined;
   /** Whether the stream's queue is above its limit, which pauses the snapshot. */
   backlogged: boolean;
   /** When it was last sent an event, monotonic. */
@@ -34,7 +34,7 @@ export interface Watcher {
 }
 
 /** An event under construction; see broadcast.ts. */
-export interface Pending {
+export interface PendingEvent {
   readonly key: string;
   readonly items: Set<unknown>;
   /** Builds and sends the event. */
@@ -42,14 +42,14 @@ export interface Pending {
 }
 
 /** A group of subscribers with the same visibility. They receive the same events, each built and encoded once. */
-export class Audience {
+export class SubscriberGroup {
   /** The cluster view filtered for this group. */
   readonly cluster: MasterView;
   /** The group's view authorizer. Undefined if the group sees everything and needs no filtering. */
-  readonly eyes: Eyes | undefined;
-  readonly #byInterest = new Map<Interest, Set<Watcher>>();
+  readonly eyes: ViewAuthorizer | undefined;
+  readonly #byInterest = new Map<WatchInterest, Set<Watcher>>();
   /** The event under construction. */
-  pending: Pending | undefined;
+  pending: PendingEvent | undefined;
   /** Agents and frameworks whose usage changed since it was last published. */
   dirtyAgents = new Set<string>();
   dirtyFrameworks = new Set<string>();
@@ -65,10 +65,10 @@ export class Audience {
    * Counts of the events visible to this group since it was created. Unrestricted groups use the master's counters
    * instead.
    */
-  readonly happenings = new Happenings();
+  readonly happenings = new EventCounters();
   readonly counters = new Counters();
 
-  constructor(cluster: MasterView, eyes: Eyes | undefined) {
+  constructor(cluster: MasterView, eyes: ViewAuthorizer | undefined) {
     this.cluster = cluster;
     this.eyes = eyes;
   }
@@ -81,11 +81,11 @@ export class Audience {
     return this.#byInterest.size === 0;
   }
 
-  of(interest: Interest): ReadonlySet<Watcher> {
-    return this.#byInterest.get(interest) ?? NOBODY;
+  of(interest: WatchInterest): ReadonlySet<Watcher> {
+    return this.#byInterest.get(interest) ?? NO_WATCHERS;
   }
 
-  watches(interest: Interest): boolean {
+  watches(interest: WatchInterest): boolean {
     return this.#byInterest.has(interest);
   }
 
@@ -109,7 +109,7 @@ export class Audience {
     }
   }
 
-  #forget(interest: Interest): void {
+  #forget(interest: WatchInterest): void {
     if (interest === 'AGENTS') this.dirtyAgents = new Set();
     else if (interest === 'FRAMEWORKS') this.dirtyFrameworks = new Set();
     else if (interest === 'ROLES') this.toldRoles.clear();
@@ -117,15 +117,15 @@ export class Audience {
   }
 }
 
-const NOBODY: ReadonlySet<Watcher> = new Set();
+const NO_WATCHERS: ReadonlySet<Watcher> = new Set();
 
 export class Watchers {
   /** All subscribers, oldest first. */
   readonly #open = new Map<ConnectionId, Watcher>();
   /** Subscriber groups by visibility key. '' is the unrestricted group, which is usually the only one. */
-  readonly #audiences = new Map<string, Audience>();
+  readonly #groups = new Map<string, SubscriberGroup>();
   /** The subscriber groups as an array, for fast iteration on each change. */
-  audiences: readonly Audience[] = [];
+  audiences: readonly SubscriberGroup[] = [];
 
   get size(): number {
     return this.#open.size;
@@ -140,12 +140,12 @@ export class Watchers {
   }
 
   /** Returns the group for `key`, creating it if needed. It is deleted with its last subscriber. */
-  audience(key: string, create: () => Audience): Audience {
-    const known = this.#audiences.get(key);
+  groupFor(key: string, create: () => SubscriberGroup): SubscriberGroup {
+    const known = this.#groups.get(key);
     if (known !== undefined) return known;
     const audience = create();
-    this.#audiences.set(key, audience);
-    this.audiences = [...this.#audiences.values()];
+    this.#groups.set(key, audience);
+    this.audiences = [...this.#groups.values()];
     return audience;
   }
 
@@ -159,7 +159,7 @@ export class Watchers {
     this.#open.delete(watcher.connectionId);
     audience.remove(watcher);
     if (!audience.isEmpty) return;
-    for (const [key, one] of this.#audiences) if (one === audience) this.#audiences.delete(key);
-    this.audiences = [...this.#audiences.values()];
+    for (const [key, one] of this.#groups) if (one === audience) this.#groups.delete(key);
+    this.audiences = [...this.#groups.values()];
   }
 }

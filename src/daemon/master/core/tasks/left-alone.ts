@@ -11,13 +11,13 @@ import type { FrameworkRecord } from '../model/framework.js';
 import type { TaskRecord } from '../model/task.js';
 import type { Context } from '../step/context.js';
 
-const OF_CHECKS: ReadonlySet<mesos.TaskStatus_Reason> = new Set<mesos.TaskStatus_Reason>([
+const CHECK_REASONS: ReadonlySet<mesos.TaskStatus_Reason> = new Set<mesos.TaskStatus_Reason>([
   'REASON_TASK_CHECK_STATUS_UPDATED',
   'REASON_TASK_HEALTH_CHECK_STATUS_UPDATED',
 ]);
 
 /** Returns whether the master should acknowledge `status`. The task's earlier updates must already be recorded. */
-export function isLeftAlone(
+export function shouldAutoAcknowledge(
   context: Context,
   framework: FrameworkRecord,
   task: TaskRecord,
@@ -25,10 +25,10 @@ export function isLeftAlone(
 ): boolean {
   if (uuid === undefined || framework.connected || !isDetachedLaunch(framework.info.labels)) return false;
   // A check result implies that the first TASK_RUNNING was already acknowledged.
-  const isOfCheck = reason !== undefined && OF_CHECKS.has(reason);
-  const isFirstWord = state === 'TASK_STARTING' || (state === 'TASK_RUNNING' && !isOfCheck);
+  const isOfCheck = reason !== undefined && CHECK_REASONS.has(reason);
+  const isStartupUpdate = state === 'TASK_STARTING' || (state === 'TASK_RUNNING' && !isOfCheck);
   const wasSeenToRun =
-    !isFirstWord && task.message.statuses?.some((status) => status.state === 'TASK_RUNNING') === true;
+    !isStartupUpdate && task.message.statuses?.some((status) => status.state === 'TASK_RUNNING') === true;
   // After the grace period, assume that the launching client will not reconnect.
   return wasSeenToRun || context.now.unixMs - framework.stateSinceUnixMs >= MIN_GRACE_MS;
 }

@@ -8,19 +8,19 @@ import type { TaskRecord } from '../model/task.js';
 import type { Context } from '../step/context.js';
 import { lossState, masterStatus } from './status.js';
 
-export interface Loss {
+export interface TaskLoss {
   readonly message: string;
   readonly aware: { readonly state: mesos.TaskState; readonly reason: mesos.TaskStatus_Reason };
   readonly unreachableTime?: mesos.TimeInfo | undefined;
 }
 
-export const GONE: Loss = {
+export const AGENT_GONE_LOSS: TaskLoss = {
   message: 'an operator marked the agent gone',
   aware: { state: 'TASK_GONE_BY_OPERATOR', reason: 'REASON_AGENT_REMOVED_BY_OPERATOR' },
 };
 
 /** Returns the task outcome for an agent that was removed permanently without being marked gone. */
-export function removed(message: string): Loss {
+export function agentRemovedLoss(message: string): TaskLoss {
   return { message, aware: { state: 'TASK_LOST', reason: 'REASON_AGENT_REMOVED' } };
 }
 
@@ -28,7 +28,7 @@ export function lossStatus(
   context: Context,
   framework: FrameworkRecord,
   task: TaskRecord,
-  { aware, message, unreachableTime }: Loss,
+  { aware, message, unreachableTime }: TaskLoss,
 ): mesos.TaskStatus {
   return masterStatus(context, {
     taskId: task.id,

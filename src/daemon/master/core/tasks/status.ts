@@ -32,7 +32,7 @@ export function masterStatus(context: Context, status: MasterStatus): mesos.Task
 }
 
 /** Builds an update with a known task's latest state, and the health and container status of its last update. */
-export function presentStatus(
+export function currentTaskStatus(
   context: Context,
   task: TaskRecord,
   reason: 'REASON_RECONCILIATION' | 'REASON_AGENT_REREGISTERED',

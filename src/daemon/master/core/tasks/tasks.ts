@@ -10,21 +10,21 @@ import { ACTIVE_COUNTS } from '../metrics/framework-counts.js';
 import type { AgentRecord } from '../model/agent.js';
 import { trimOldest } from '../model/bounded-history.js';
 import type { FrameworkRecord } from '../model/framework.js';
-import { type ExecutorRecord, Holding } from '../model/holding.js';
+import { type ExecutorRecord, AgentAllocation } from '../model/holding.js';
 import type { TaskRecord } from '../model/task.js';
 import type { Context } from '../step/context.js';
-import { tell } from '../tell/tell.js';
+import { publishChange } from '../tell/tell.js';
 
-function holdingOf(agent: AgentRecord, framework: FrameworkRecord): Holding {
+function allocationOf(agent: AgentRecord, framework: FrameworkRecord): AgentAllocation {
   const known = agent.holdings.get(framework.id);
   if (known !== undefined) return known;
-  const made = new Holding(framework.id, agent.id);
+  const made = new AgentAllocation(framework.id, agent.id);
   agent.holdings.set(framework.id, made);
   framework.holdings.set(agent.id, made);
   return made;
 }
 
-function dropIfEmpty(agent: AgentRecord, framework: FrameworkRecord, holding: Holding): void {
+function dropIfEmpty(agent: AgentRecord, framework: FrameworkRecord, holding: AgentAllocation): void {
   if (!holding.isEmpty) return;
   assert(holding.used.isEmpty, 'an empty holding uses nothing');
   agent.holdings.delete(framework.id);
@@ -33,25 +33,25 @@ function dropIfEmpty(agent: AgentRecord, framework: FrameworkRecord, holding: Ho
 
 /** Adds a task reported by a re-registering agent. The allocator must already account for its resources. */
 export function addTask(context: Context, framework: FrameworkRecord, agent: AgentRecord, task: TaskRecord): void {
-  enterTask(context, framework, agent, task);
-  if (task.holdsResources) addUse(context, framework, agent, task.resources);
+  insertTask(context, framework, agent, task);
+  if (task.holdsResources) addUsage(context, framework, agent, task.resources);
 }
 
 /**
- * Like `addTask`, but without resource accounting. The caller batches that with `addUse` before anything reads the
+ * Like `addTask`, but without resource accounting. The caller batches that with `addUsage` before anything reads the
  * totals.
  */
-export function enterTask(context: Context, framework: FrameworkRecord, agent: AgentRecord, task: TaskRecord): void {
+export function insertTask(context: Context, framework: FrameworkRecord, agent: AgentRecord, task: TaskRecord): void {
   assert(!framework.tasks.has(task.id), 'a task id is live once');
   noteRoleOf(context, framework, task);
-  const holding = holdingOf(agent, framework);
+  const holding = allocationOf(agent, framework);
   task.shareIds(framework.wireId, agent.wireId);
   framework.tasks.set(task.id, task);
   holding.tasks.set(task.id, task);
   task.place = 'live';
   task.holdsResources = !task.isTerminal;
   countLive(context, framework, task.state, 1);
-  tell(context, { type: 'task-added', task });
+  publishChange(context, { type: 'task-added', task });
 }
 
 function noteRoleOf(context: Context, framework: FrameworkRecord, { resources }: TaskRecord): void {
@@ -59,13 +59,13 @@ function noteRoleOf(context: Context, framework: FrameworkRecord, { resources }:
   const before = framework.scope;
   if (role === undefined || before.roles.has(role)) return;
   framework.widenScope([role]);
-  tell(context, { type: 'framework-widened', framework, before });
+  publishChange(context, { type: 'framework-widened', framework, before });
 }
 
 /** Accounts for the resources of tasks added with `enterTask`. */
-export function addUse(context: Context, framework: FrameworkRecord, agent: AgentRecord, resources: Resources): void {
+export function addUsage(context: Context, framework: FrameworkRecord, agent: AgentRecord, resources: Resources): void {
   const holding = present(agent.holdings.get(framework.id), 'a task has a holding');
-  changeUse(context, framework, holding, resources, 1);
+  changeUsage(context, framework, holding, resources, 1);
 }
 
 function countLive(context: Context, framework: FrameworkRecord, state: mesos.TaskState, by: 1 | -1): void {
@@ -74,10 +74,10 @@ function countLive(context: Context, framework: FrameworkRecord, state: mesos.Ta
 }
 
 /** Adds or subtracts used resources. A shared volume is counted once, regardless of how many tasks use it. */
-function changeUse(
+function changeUsage(
   context: Context,
   framework: FrameworkRecord,
-  holding: Holding,
+  holding: AgentAllocation,
   resources: Resources,
   sign: 1 | -1,
 ): void {
@@ -87,7 +87,7 @@ function changeUse(
   if (sign === 1) framework.allocatedTally.add(resources.nonShared());
   else framework.allocatedTally.subtract(resources.nonShared());
   if (hasShared) framework.allocatedTally.add(holding.used.shared());
-  tell(context, { type: 'use-changed', frameworkId: framework.id, agentId: holding.agentId });
+  publishChange(context, { type: 'use-changed', frameworkId: framework.id, agentId: holding.agentId });
 }
 
 /** Adds an executor. The allocator must already account for its resources. */
@@ -97,10 +97,10 @@ export function addExecutor(
   agent: AgentRecord,
   executor: ExecutorRecord,
 ): void {
-  const holding = holdingOf(agent, framework);
+  const holding = allocationOf(agent, framework);
   assert(!holding.executors.has(executor.id), 'an executor id is live once on an agent');
   holding.executors.set(executor.id, executor);
-  changeUse(context, framework, holding, executor.resources, 1);
+  changeUsage(context, framework, holding, executor.resources, 1);
 }
 
 /** Removes an executor and releases its resources, which can be offered immediately. */
@@ -112,8 +112,8 @@ export function removeExecutor(
 ): void {
   const holding = present(agent.holdings.get(framework.id), 'an executor has a holding');
   assert(holding.executors.delete(executor.id), 'the executor is known');
-  changeUse(context, framework, holding, executor.resources, -1);
-  giveBack(context, framework.id, agent.id, executor.resources);
+  changeUsage(context, framework, holding, executor.resources, -1);
+  returnToAllocator(context, framework.id, agent.id, executor.resources);
   dropIfEmpty(agent, framework, holding);
 }
 
@@ -141,7 +141,7 @@ export function updateTask(
   if (status.uuid !== undefined) task.setForwarded(status.state, status.uuid);
   task.recordStatus(status);
   if (isTerminal(next) || next === 'TASK_UNREACHABLE') releaseResources(context, framework, task);
-  tell(context, { type: 'task-updated', task, status, isNews, hasEnded: !wasTerminal && isTerminal(next) });
+  publishChange(context, { type: 'task-updated', task, status, isNews, hasEnded: !wasTerminal && isTerminal(next) });
 }
 
 function checksChanged(before: mesos.TaskStatus | undefined, status: mesos.TaskStatus): boolean {
@@ -158,22 +158,22 @@ export function resizeTask(context: Context, framework: FrameworkRecord, task: T
     const more = resources.subtract(before);
     const less = before.subtract(resources);
     if (!more.isEmpty) context.allocator.addAllocated(framework.id, task.agentId, more);
-    changeUse(context, framework, holding, more, 1);
-    changeUse(context, framework, holding, less, -1);
-    giveBack(context, framework.id, task.agentId, less);
+    changeUsage(context, framework, holding, more, 1);
+    changeUsage(context, framework, holding, less, -1);
+    returnToAllocator(context, framework.id, task.agentId, less);
   }
-  tell(context, { type: 'task-resized', task });
+  publishChange(context, { type: 'task-resized', task });
 }
 
 function releaseResources(context: Context, framework: FrameworkRecord, task: TaskRecord): void {
   if (!task.holdsResources) return;
   task.holdsResources = false;
   const holding = present(framework.holdings.get(task.agentId), 'a task that holds resources has a holding');
-  changeUse(context, framework, holding, task.resources, -1);
-  giveBack(context, framework.id, task.agentId, task.resources);
+  changeUsage(context, framework, holding, task.resources, -1);
+  returnToAllocator(context, framework.id, task.agentId, task.resources);
 }
 
-function giveBack(context: Context, frameworkId: string, agentId: string, resources: TaskRecord['resources']): void {
+function returnToAllocator(context: Context, frameworkId: string, agentId: string, resources: TaskRecord['resources']): void {
   if (resources.isEmpty) return;
   context.allocator.recoverResources({ frameworkId, agentId, resources, allocated: true });
   context.allocation.requestNow(context.now.monotonicMs, agentId);
@@ -187,68 +187,68 @@ function removeTask(context: Context, framework: FrameworkRecord, task: TaskReco
   assert(framework.tasks.delete(task.id), 'the task is live');
   holding.tasks.delete(task.id);
   dropIfEmpty(agent, framework, holding);
-  forgetKill(agent, task);
+  clearPendingKill(agent, task);
   if (agent.deactivation?.drain?.state === 'DRAINING') context.state.maybeDrained.add(agent.id);
   countLive(context, framework, task.state, -1);
-  tell(context, { type: 'use-changed', frameworkId: framework.id, agentId: agent.id });
+  publishChange(context, { type: 'use-changed', frameworkId: framework.id, agentId: agent.id });
 }
 
 /** Moves a live task to the completed history. */
 export function completeTask(context: Context, framework: FrameworkRecord, task: TaskRecord): void {
   removeTask(context, framework, task);
-  retireTask(context, framework, task);
+  archiveTask(context, framework, task);
 }
 
 /** Appends a task to its framework's completed history. The task must not be in any other collection. */
-export function retireTask(context: Context, framework: FrameworkRecord, task: TaskRecord): void {
+export function archiveTask(context: Context, framework: FrameworkRecord, task: TaskRecord): void {
   noteRoleOf(context, framework, task);
   task.place = 'completed';
   const forgotten = framework.completedTasks.push(task);
-  tell(context, { type: 'task-moved', task });
-  if (forgotten !== undefined) forgetTask(context, framework, forgotten);
+  publishChange(context, { type: 'task-moved', task });
+  if (forgotten !== undefined) evictTask(context, framework, forgotten);
 }
 
 /** Marks a task as evicted from all collections and publishes the change. */
-export function forgetTask(context: Context, framework: FrameworkRecord, task: TaskRecord): void {
+export function evictTask(context: Context, framework: FrameworkRecord, task: TaskRecord): void {
   task.place = 'forgotten';
-  tell(context, { type: 'task-forgotten', framework, task });
+  publishChange(context, { type: 'task-forgotten', framework, task });
 }
 
 /**
  * Moves a live task to the unreachable tasks, evicting the oldest beyond the limit. It becomes live again if its agent
  * reports it.
  */
-export function shelveTask(context: Context, framework: FrameworkRecord, task: TaskRecord): void {
+export function moveToUnreachable(context: Context, framework: FrameworkRecord, task: TaskRecord): void {
   removeTask(context, framework, task);
   task.place = 'unreachable';
   framework.unreachableTasks.set(task.id, task);
-  tell(context, { type: 'task-moved', task });
+  publishChange(context, { type: 'task-moved', task });
   const { shelved } = context.state;
   const ofAgent = shelved.get(task.agentId);
   if (ofAgent === undefined) shelved.set(task.agentId, new Set([task]));
   else ofAgent.add(task);
   const dropped = trimOldest(framework.unreachableTasks, context.config.maxUnreachableTasksPerFramework);
   for (const oldest of dropped) {
-    forgetShelved(context, oldest);
-    forgetTask(context, framework, oldest);
+    unindexUnreachable(context, oldest);
+    evictTask(context, framework, oldest);
   }
 }
 
 /** Removes a task from the unreachable tasks, if present. The caller moves it to another collection. */
-export function unshelveTask(context: Context, framework: FrameworkRecord, taskId: string): void {
+export function removeFromUnreachable(context: Context, framework: FrameworkRecord, taskId: string): void {
   const task = framework.unreachableTasks.get(taskId);
   if (task === undefined) return;
   framework.unreachableTasks.delete(taskId);
   task.place = 'forgotten';
-  forgetShelved(context, task);
+  unindexUnreachable(context, task);
 }
 
-function forgetShelved({ state }: Context, task: TaskRecord): void {
+function unindexUnreachable({ state }: Context, task: TaskRecord): void {
   const ofAgent = state.shelved.get(task.agentId);
   if (ofAgent?.delete(task) === true && ofAgent.size === 0) state.shelved.delete(task.agentId);
 }
 
-export function forgetKill(agent: AgentRecord, task: TaskRecord): void {
+export function clearPendingKill(agent: AgentRecord, task: TaskRecord): void {
   const kills = agent.pendingKills.get(task.frameworkId);
   if (kills?.delete(task.id) === true && kills.size === 0) agent.pendingKills.delete(task.frameworkId);
 }

@@ -8,7 +8,7 @@ import { merged } from '../../../../base/merged.js';
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import { MAX_ITEMS_PER_EVENT } from '../limits.js';
 import type { Context } from '../step/context.js';
-import type { Audience, Interest, Pending, Watcher } from '../step/watchers.js';
+import type { SubscriberGroup, WatchInterest, PendingEvent, Watcher } from '../step/watchers.js';
 
 export type EventBody = Omit<api.Event, 'time'>;
 
@@ -16,52 +16,52 @@ export type EventBody = Omit<api.Event, 'time'>;
 export interface Topic<Item> {
   readonly key: string;
   /** The recipients: all subscribers of the group with this interest, or a single subscriber. */
-  readonly to: Interest | Watcher;
+  readonly to: WatchInterest | Watcher;
   /** Builds the event for a batch. Returns undefined if there is nothing to send. */
-  build(audience: Audience, items: readonly Item[]): EventBody | undefined;
+  build(group: SubscriberGroup, items: readonly Item[]): EventBody | undefined;
 }
 
 /** Adds `item` to the current batch, flushing it first if it is full or has another topic. */
-export function join<Item>(context: Context, audience: Audience, topic: Topic<Item>, item: Item): void {
-  if (typeof topic.to === 'string' && !audience.watches(topic.to)) return;
-  let { pending } = audience;
+export function addToBatch<Item>(context: Context, group: SubscriberGroup, topic: Topic<Item>, item: Item): void {
+  if (typeof topic.to === 'string' && !group.watches(topic.to)) return;
+  let { pending } = group;
   if (pending?.key !== topic.key || pending.items.size >= MAX_ITEMS_PER_EVENT) {
-    closeEvent(audience);
-    pending = open(context, audience, topic);
-    audience.pending = pending;
+    flushBatch(group);
+    pending = open(context, group, topic);
+    group.pending = pending;
   }
   pending.items.add(item);
 }
 
-function open<Item>(context: Context, audience: Audience, topic: Topic<Item>): Pending {
+function open<Item>(context: Context, group: SubscriberGroup, topic: Topic<Item>): PendingEvent {
   const items = new Set<Item>();
   return {
     key: topic.key,
     items,
     close: () => {
-      const body = topic.build(audience, [...items]);
-      if (body !== undefined) push(context, audience, topic.to, body);
+      const body = topic.build(group, [...items]);
+      if (body !== undefined) push(context, group, topic.to, body);
     },
   };
 }
 
 /** Flushes the current batch. Called at the end of each step and before the set of subscribers changes. */
-export function closeEvent(audience: Audience): void {
-  const { pending } = audience;
+export function flushBatch(group: SubscriberGroup): void {
+  const { pending } = group;
   if (pending === undefined) return;
-  audience.pending = undefined;
+  group.pending = undefined;
   pending.close();
 }
 
 /** Flushes the current batch, then sends a standalone event. */
-export function tellEvent(context: Context, audience: Audience, to: Interest | Watcher, body: EventBody): void {
-  if (typeof to === 'string' && !audience.watches(to)) return;
-  closeEvent(audience);
-  push(context, audience, to, body);
+export function publishEvent(context: Context, group: SubscriberGroup, to: WatchInterest | Watcher, body: EventBody): void {
+  if (typeof to === 'string' && !group.watches(to)) return;
+  flushBatch(group);
+  push(context, group, to, body);
 }
 
-function push(context: Context, audience: Audience, to: Interest | Watcher, body: EventBody): void {
-  const receivers = typeof to === 'string' ? [...audience.of(to)] : [to];
+function push(context: Context, group: SubscriberGroup, to: WatchInterest | Watcher, body: EventBody): void {
+  const receivers = typeof to === 'string' ? [...group.of(to)] : [to];
   if (receivers.length === 0) return;
   for (const watcher of receivers) watcher.lastEventMs = context.now.monotonicMs;
   const connectionIds = receivers.map(({ connectionId }) => connectionId);

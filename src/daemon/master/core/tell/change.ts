@@ -25,7 +25,7 @@ interface Changes {
   /** The number or the resource usage of the framework's tasks and executors on the agent changed. */
   'use-changed': { frameworkId: string; agentId: string };
   'offer-made': { offer: OfferRecord };
-  'offer-ended': { offer: OfferRecord; ending: OfferEnding };
+  'offer-ended': { offer: OfferRecord; ending: OfferOutcome };
   'agent-added': { agent: AgentRecord };
   /** The agent registered, or its details or connection state changed. */
   'agent-changed': { agentId: string; reason: Known<api.Event_AgentsUpdated_Reason>; message?: string | undefined };
@@ -45,10 +45,10 @@ interface Changes {
 type Known<Name extends string> = Exclude<Name, 'UNKNOWN'>;
 export type FrameworkReason = Known<api.Event_FrameworksUpdated_Reason>;
 
-export interface OfferEnding {
+export interface OfferOutcome {
   readonly outcome: Known<api.Event_OfferEnded_Outcome>;
   readonly refuseSeconds?: number | undefined;
 }
 
 export type ChangeOf<Type extends keyof Changes> = { readonly type: Type } & Readonly<Changes[Type]>;
-export type Change = { [Type in keyof Changes]: ChangeOf<Type> }[keyof Changes];
+export type StateChange = { [Type in keyof Changes]: ChangeOf<Type> }[keyof Changes];

@@ -1,12 +1,12 @@
 /** Updates counters and framework state timestamps from changes, whether or not there are subscribers. */
 import { TERMINAL_COUNTS } from '../metrics/framework-counts.js';
-import { countTaskEnding, countTaskReason } from '../metrics/task-metrics.js';
+import { countTerminalTask, countTaskReason } from '../metrics/task-metrics.js';
 import type { Context } from '../step/context.js';
-import type { Change } from './change.js';
+import type { StateChange } from './change.js';
 
-export function countChange(context: Context, change: Change): void {
+export function countChange(context: Context, change: StateChange): void {
   const { now, state } = context;
-  countHappening(context, change);
+  countEvent(context, change);
   switch (change.type) {
     case 'task-updated':
       if (change.hasEnded) state.frameworks.get(change.task.frameworkId)?.count(TERMINAL_COUNTS.get(change.task.state));
@@ -15,24 +15,24 @@ export function countChange(context: Context, change: Change): void {
     case 'framework-updated':
     case 'framework-changed':
     case 'framework-removed':
-      change.framework.settleState(now.unixMs);
+      change.framework.updateStateTimestamp(now.unixMs);
       return;
     default:
   }
 }
 
 /** Updates the task and offer counters from which rates are computed. */
-export function countHappening(
+export function countEvent(
   { counters, happenings }: Pick<Context, 'counters' | 'happenings'>,
-  change: Change,
+  change: StateChange,
 ): void {
   switch (change.type) {
     case 'launch-judged':
       if (change.refusal === undefined) happenings.tasksLaunched++;
-      else countTaskEnding(counters, change.refusal);
+      else countTerminalTask(counters, change.refusal);
       return;
     case 'task-updated':
-      if (change.hasEnded) countTaskEnding(counters, { ...change.status, state: change.task.state });
+      if (change.hasEnded) countTerminalTask(counters, { ...change.status, state: change.task.state });
       else if (change.isNews && change.task.state === 'TASK_UNREACHABLE') countTaskReason(counters, change.status);
       return;
     case 'offer-made':

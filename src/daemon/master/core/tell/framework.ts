@@ -9,31 +9,31 @@ import { EVENT_COUNTS } from '../metrics/framework-counts.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { Context } from '../step/context.js';
 
-export function tellFramework(context: Context, framework: FrameworkRecord, event: scheduler.Event): void {
+export function sendToFramework(context: Context, framework: FrameworkRecord, event: scheduler.Event): void {
   if (framework.stream === undefined) return;
   framework.count('events');
   if (event.type !== undefined) framework.count(EVENT_COUNTS.get(event.type));
   context.outbox.schedulerEvent(framework.stream.connectionId, event);
 }
 
-export function tellUpdate(context: Context, framework: FrameworkRecord, status: mesos.TaskStatus): void {
-  tellFramework(context, framework, { type: 'UPDATE', update: { status } });
+export function sendStatusUpdate(context: Context, framework: FrameworkRecord, status: mesos.TaskStatus): void {
+  sendToFramework(context, framework, { type: 'UPDATE', update: { status } });
 }
 
 /** FAILURE goes to every framework, whether it had anything on the agent or not. */
-export function tellLost(context: Context, agentId: string): void {
+export function broadcastAgentFailure(context: Context, agentId: string): void {
   const event: scheduler.Event = { type: 'FAILURE', failure: { agent_id: { value: agentId } } };
-  for (const framework of context.state.frameworksByStream.values()) tellFramework(context, framework, event);
+  for (const framework of context.state.frameworksByStream.values()) sendToFramework(context, framework, event);
 }
 
 /** Sends an operation status update, with resources formatted for the framework's capabilities. */
-export function tellOperation(context: Context, framework: FrameworkRecord, status: mesos.OperationStatus): void {
+export function sendOperationUpdate(context: Context, framework: FrameworkRecord, status: mesos.OperationStatus): void {
   const { converted_resources } = status;
-  const shown =
+  const formatted =
     converted_resources === undefined
       ? status
       : { ...status, converted_resources: resourcesFor(framework, converted_resources) };
-  tellFramework(context, framework, { type: 'UPDATE_OPERATION_STATUS', update_operation_status: { status: shown } });
+  sendToFramework(context, framework, { type: 'UPDATE_OPERATION_STATUS', update_operation_status: { status: formatted } });
 }
 
 function resourcesFor(framework: FrameworkRecord, given: readonly mesos.Resource[]): mesos.Resource[] {

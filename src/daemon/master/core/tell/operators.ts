@@ -2,44 +2,44 @@
 import { merged } from '../../../../base/merged.js';
 import type * as master from '../../../../wire/gen/master.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import { seenAgent, seenFramework } from '../read/seen-cluster.js';
+import { filterAgent, filterFramework } from '../read/seen-cluster.js';
 import { describeAgent, describeFrameworkInEvent } from '../read/v1.js';
 import type { Context } from '../step/context.js';
-import type { Eyes } from '../validation/eyes.js';
-import type { Change } from './change.js';
-import { seesChange } from './seen-change.js';
+import type { ViewAuthorizer } from '../validation/eyes.js';
+import type { StateChange } from './change.js';
+import { isChangeVisible } from './seen-change.js';
 
-export function tellOperators(context: Context, change: Change): void {
+export function publishToOperators(context: Context, change: StateChange): void {
   const event = eventOf(change);
   if (event === undefined) return;
   const { operatorEyes, operators } = context.state;
   const all = [...operators.keys()];
   const connectionIds = operatorEyes.size === 0 ? all : all.filter((id) => !operatorEyes.has(id));
   context.outbox.push({ type: 'now', kind: 'operator-event', connectionIds, event });
-  for (const [connectionId, eyes] of operatorEyes) {
-    const seen = seenEvent(change, event, eyes);
-    if (seen !== undefined)
-      context.outbox.push({ type: 'now', kind: 'operator-event', connectionIds: [connectionId], event: seen });
+  for (const [connectionId, authorizer] of operatorEyes) {
+    const visible = filterEvent(change, event, authorizer);
+    if (visible !== undefined)
+      context.outbox.push({ type: 'now', kind: 'operator-event', connectionIds: [connectionId], event: visible });
   }
 }
 
 /** Filters the unrestricted `event` for one subscriber. Returns undefined if it is hidden. */
-function seenEvent(change: Change, event: master.Event, eyes: Eyes): master.Event | undefined {
-  if (!seesChange(eyes, change)) return undefined;
+function filterEvent(change: StateChange, event: master.Event, authorizer: ViewAuthorizer): master.Event | undefined {
+  if (!isChangeVisible(authorizer, change)) return undefined;
   switch (change.type) {
     case 'agent-added':
-      return { type: 'AGENT_ADDED', agent_added: { agent: describeAgent(seenAgent(change.agent, eyes)) } };
+      return { type: 'AGENT_ADDED', agent_added: { agent: describeAgent(filterAgent(change.agent, authorizer)) } };
     case 'framework-added':
     case 'framework-updated': {
-      const seen = seenFramework(change.framework, eyes);
-      if (seen === undefined) return undefined;
-      const framework = describeFrameworkInEvent(seen);
+      const visible = filterFramework(change.framework, authorizer);
+      if (visible === undefined) return undefined;
+      const framework = describeFrameworkInEvent(visible);
       return change.type === 'framework-added'
         ? { type: 'FRAMEWORK_ADDED', framework_added: { framework } }
         : { type: 'FRAMEWORK_UPDATED', framework_updated: { framework } };
     }
     case 'framework-removed': {
-      const info = eyes.of(change.framework.scope)?.info;
+      const info = authorizer.of(change.framework.scope)?.info;
       return info && { type: 'FRAMEWORK_REMOVED', framework_removed: { framework_info: info } };
     }
     default:
@@ -47,7 +47,7 @@ function seenEvent(change: Change, event: master.Event, eyes: Eyes): master.Even
   }
 }
 
-function eventOf(change: Change): master.Event | undefined {
+function eventOf(change: StateChange): master.Event | undefined {
   switch (change.type) {
     case 'task-added':
       return { type: 'TASK_ADDED', task_added: { task: copyOfTask(change.task.message) } };

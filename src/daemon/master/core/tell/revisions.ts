@@ -1,8 +1,8 @@
 /** Increments the revisions of the agents and frameworks that a change affects, which invalidates cached responses. */
 import type { Context } from '../step/context.js';
-import type { Change } from './change.js';
+import type { StateChange } from './change.js';
 
-export function reviseHolders(context: Context, change: Change): void {
+export function bumpRevisions(context: Context, change: StateChange): void {
   switch (change.type) {
     case 'use-changed':
       revise(context, change);

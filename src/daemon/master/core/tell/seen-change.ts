@@ -1,29 +1,29 @@
 /** Decides whether a change is visible to a restricted subscriber of the operator or extension stream. */
-import type { Eyes } from '../validation/eyes.js';
-import type { Change } from './change.js';
+import type { ViewAuthorizer } from '../validation/eyes.js';
+import type { StateChange } from './change.js';
 
-export function seesChange(eyes: Eyes, change: Change): boolean {
+export function isChangeVisible(authorizer: ViewAuthorizer, change: StateChange): boolean {
   switch (change.type) {
     case 'task-added':
     case 'task-updated':
     case 'task-resized':
     case 'task-moved':
-      return eyes.ofFramework(change.task.frameworkId)?.seesTask(change.task) === true;
+      return authorizer.ofFramework(change.task.frameworkId)?.seesTask(change.task) === true;
     case 'task-forgotten':
-      return eyes.of(change.framework.scope)?.seesTask(change.task) === true;
+      return authorizer.of(change.framework.scope)?.seesTask(change.task) === true;
     case 'use-changed':
-      return eyes.ofFramework(change.frameworkId) !== undefined;
+      return authorizer.ofFramework(change.frameworkId) !== undefined;
     case 'offer-made':
     case 'offer-ended':
-      return eyes.seesOffer(change.offer);
+      return authorizer.seesOffer(change.offer);
     case 'launch-judged':
-      return eyes.of(change.framework.scope)?.isWhole === true;
+      return authorizer.of(change.framework.scope)?.isWhole === true;
     case 'framework-added':
     case 'framework-updated':
     case 'framework-widened':
     case 'framework-changed':
     case 'framework-removed':
-      return eyes.of(change.framework.scope) !== undefined;
+      return authorizer.of(change.framework.scope) !== undefined;
     // Agents are visible to all callers. Their contents are filtered when the event is built.
     case 'agent-added':
     case 'agent-changed':

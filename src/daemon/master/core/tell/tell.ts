@@ -3,15 +3,15 @@
  * step. Without subscribers, only counters and revisions are updated.
  */
 import type { Context } from '../step/context.js';
-import type { Change } from './change.js';
+import type { StateChange } from './change.js';
 import { countChange } from './counts.js';
-import { tellOperators } from './operators.js';
-import { reviseHolders } from './revisions.js';
-import { tellWatchers } from './watchers.js';
+import { publishToOperators } from './operators.js';
+import { bumpRevisions } from './revisions.js';
+import { publishToWatchers } from './watchers.js';
 
-export function tell(context: Context, change: Change): void {
-  reviseHolders(context, change);
+export function publishChange(context: Context, change: StateChange): void {
+  bumpRevisions(context, change);
   countChange(context, change);
-  if (context.state.operators.size > 0) tellOperators(context, change);
-  if (context.watchers.size > 0) tellWatchers(context, change);
+  if (context.state.operators.size > 0) publishToOperators(context, change);
+  if (context.watchers.size > 0) publishToWatchers(context, change);
 }

@@ -7,95 +7,95 @@ import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import { WATCH_USAGE_INTERVAL_MS } from '../limits.js';
 import { sameMessage } from '../model/equality.js';
 import type { OfferRecord } from '../model/offer.js';
-import { agentUsage, countsPicture, frameworkUsage, rolePicture } from '../read/extension.js';
+import { agentUsage, toApiCounts, frameworkUsage, toApiRole } from '../read/extension.js';
 import type { Context } from '../step/context.js';
-import type { Audience } from '../step/watchers.js';
-import { join, type Topic, tellEvent } from './broadcast.js';
+import type { SubscriberGroup } from '../step/watchers.js';
+import { addToBatch, type Topic, publishEvent } from './broadcast.js';
 
 const AGENTS_USED: Topic<api.AgentUsage> = {
   key: 'AGENTS_USED',
   to: 'AGENTS',
-  build: (_audience, usages) => ({ type: 'AGENTS_USED', agents_used: [...usages] }),
+  build: (_group, usages) => ({ type: 'AGENTS_USED', agents_used: [...usages] }),
 };
 
 const FRAMEWORKS_USED: Topic<api.FrameworkUsage> = {
   key: 'FRAMEWORKS_USED',
   to: 'FRAMEWORKS',
-  build: (_audience, usages) => ({ type: 'FRAMEWORKS_USED', frameworks_used: [...usages] }),
+  build: (_group, usages) => ({ type: 'FRAMEWORKS_USED', frameworks_used: [...usages] }),
 };
 
 /** Marks the usage of a framework and an agent as dirty after their tasks, executors or offers changed. */
-export function noteUse(
+export function markUsageDirty(
   context: Context,
-  audience: Audience,
+  group: SubscriberGroup,
   { frameworkId, agentId }: Pick<OfferRecord, 'frameworkId' | 'agentId'>,
 ): void {
-  if (audience.watches('AGENTS')) audience.dirtyAgents.add(agentId);
-  if (audience.watches('FRAMEWORKS')) audience.dirtyFrameworks.add(frameworkId);
-  noteSums(context, audience);
+  if (group.watches('AGENTS')) group.dirtyAgents.add(agentId);
+  if (group.watches('FRAMEWORKS')) group.dirtyFrameworks.add(frameworkId);
+  markSumsDirty(context, group);
 }
 
 /** Marks only the agent's usage as dirty, for a change by a hidden framework. */
-export function noteAgent(context: Context, audience: Audience, agentId: string): void {
-  if (!audience.watches('AGENTS')) return;
-  audience.dirtyAgents.add(agentId);
-  noteSums(context, audience);
+export function markAgentDirty(context: Context, group: SubscriberGroup, agentId: string): void {
+  if (!group.watches('AGENTS')) return;
+  group.dirtyAgents.add(agentId);
+  markSumsDirty(context, group);
 }
 
 /** Marks all frameworks as dirty, because a change of the cluster total affects every share. */
-export function noteTotals(context: Context, audience: Audience): void {
-  if (audience.watches('FRAMEWORKS'))
-    for (const id of audience.cluster.frameworks.keys()) audience.dirtyFrameworks.add(id);
-  noteSums(context, audience);
+export function markTotalsDirty(context: Context, group: SubscriberGroup): void {
+  if (group.watches('FRAMEWORKS'))
+    for (const id of group.cluster.frameworks.keys()) group.dirtyFrameworks.add(id);
+  markSumsDirty(context, group);
 }
 
 /** Marks roles and counts as dirty and schedules the next publication. */
-export function noteSums(context: Context, audience: Audience): void {
-  if (audience.watches('ROLES') || audience.watches('COUNTS')) audience.dirtySums = true;
-  if (audience.usageTimer !== undefined || !isDirty(audience)) return;
-  const atMs = Math.max(context.now.monotonicMs, audience.lastUsageMs + WATCH_USAGE_INTERVAL_MS);
-  audience.usageTimer = context.timers.arm(atMs, () => {
-    audience.usageTimer = undefined;
-    audience.lastUsageMs = context.now.monotonicMs;
-    context.jobs.add(tellUsage(context, audience));
+export function markSumsDirty(context: Context, group: SubscriberGroup): void {
+  if (group.watches('ROLES') || group.watches('COUNTS')) group.dirtySums = true;
+  if (group.usageTimer !== undefined || !isDirty(group)) return;
+  const atMs = Math.max(context.now.monotonicMs, group.lastUsageMs + WATCH_USAGE_INTERVAL_MS);
+  group.usageTimer = context.timers.arm(atMs, () => {
+    group.usageTimer = undefined;
+    group.lastUsageMs = context.now.monotonicMs;
+    context.jobs.add(publishUsage(context, group));
   });
 }
 
-function isDirty({ dirtyAgents, dirtyFrameworks, dirtySums }: Audience): boolean {
+function isDirty({ dirtyAgents, dirtyFrameworks, dirtySums }: SubscriberGroup): boolean {
   return dirtySums || dirtyAgents.size > 0 || dirtyFrameworks.size > 0;
 }
 
 /** Publishes the dirty entries. The sets are swapped first, so that concurrent changes go into the next round. */
-function* tellUsage(context: Context, audience: Audience): Generator<void, void> {
-  const { cluster, dirtyAgents, dirtyFrameworks, dirtySums } = audience;
-  audience.dirtyAgents = new Set();
-  audience.dirtyFrameworks = new Set();
-  audience.dirtySums = false;
+function* publishUsage(context: Context, group: SubscriberGroup): Generator<void, void> {
+  const { cluster, dirtyAgents, dirtyFrameworks, dirtySums } = group;
+  group.dirtyAgents = new Set();
+  group.dirtyFrameworks = new Set();
+  group.dirtySums = false;
   for (const id of dirtyAgents) {
     const agent = cluster.agents.get(id);
-    if (agent !== undefined) join(context, audience, AGENTS_USED, agentUsage(agent));
+    if (agent !== undefined) addToBatch(context, group, AGENTS_USED, agentUsage(agent));
     yield;
   }
   const totals = cluster.totals();
   for (const id of dirtyFrameworks) {
     const framework = cluster.frameworks.get(id);
-    if (framework !== undefined) join(context, audience, FRAMEWORKS_USED, frameworkUsage(framework, totals));
+    if (framework !== undefined) addToBatch(context, group, FRAMEWORKS_USED, frameworkUsage(framework, totals));
     yield;
   }
   if (!dirtySums) return;
-  tellRoles(context, audience);
+  publishRoles(context, group);
   yield;
-  tellCounts(context, audience);
+  publishCounts(context, group);
 }
 
 /** Publishes the roles that changed since they were last sent. */
-export function tellRoles(context: Context, audience: Audience): void {
-  if (!audience.watches('ROLES')) return;
-  const { cluster, toldRoles } = audience;
+export function publishRoles(context: Context, group: SubscriberGroup): void {
+  if (!group.watches('ROLES')) return;
+  const { cluster, toldRoles } = group;
   const roles: api.Role[] = [];
   const gone = new Set(toldRoles.keys());
   for (const use of cluster.roles()) {
-    const role = rolePicture(use);
+    const role = toApiRole(use);
     gone.delete(role.name);
     if (sameMessage(toldRoles.get(role.name), role)) continue;
     toldRoles.set(role.name, role);
@@ -103,19 +103,19 @@ export function tellRoles(context: Context, audience: Audience): void {
   }
   if (roles.length === 0 && gone.size === 0) return;
   for (const name of gone) toldRoles.delete(name);
-  tellEvent(context, audience, 'ROLES', { type: 'ROLES_UPDATED', roles_updated: { roles, removed: [...gone] } });
+  publishEvent(context, group, 'ROLES', { type: 'ROLES_UPDATED', roles_updated: { roles, removed: [...gone] } });
 }
 
-export function countsOf(context: Context, audience: Audience): api.Counts {
-  const { counters, happenings } = audience.eyes === undefined ? context : audience;
+export function countsOf(context: Context, group: SubscriberGroup): api.Counts {
+  const { counters, happenings } = group.eyes === undefined ? context : group;
   const { allocator } = context;
-  return countsPicture({ happenings, counters: counters.all, allocationRuns: allocator.allocationRuns });
+  return toApiCounts({ happenings, counters: counters.all, allocationRuns: allocator.allocationRuns });
 }
 
-function tellCounts(context: Context, audience: Audience): void {
-  if (!audience.watches('COUNTS')) return;
-  const counted = countsOf(context, audience);
-  if (sameMessage(audience.toldCounts, counted)) return;
-  audience.toldCounts = counted;
-  tellEvent(context, audience, 'COUNTS', { type: 'COUNTED', counted });
+function publishCounts(context: Context, group: SubscriberGroup): void {
+  if (!group.watches('COUNTS')) return;
+  const counted = countsOf(context, group);
+  if (sameMessage(group.toldCounts, counted)) return;
+  group.toldCounts = counted;
+  publishEvent(context, group, 'COUNTS', { type: 'COUNTED', counted });
 }

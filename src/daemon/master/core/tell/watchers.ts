@@ -5,48 +5,48 @@
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { FrameworkView, OfferView, TaskView } from '../model/view.js';
-import { agentPicture, frameworkPicture, offerPicture, taskPicture } from '../read/extension.js';
-import { seenFramework } from '../read/seen-cluster.js';
+import { toApiAgent, toApiFramework, toApiOffer, toApiTask } from '../read/extension.js';
+import { filterFramework } from '../read/seen-cluster.js';
 import type { Context } from '../step/context.js';
-import type { Audience } from '../step/watchers.js';
-import type { Eyes } from '../validation/eyes.js';
-import { type EventBody, join, type Topic, tellEvent } from './broadcast.js';
-import type { Change, ChangeOf, FrameworkReason } from './change.js';
-import { countHappening } from './counts.js';
-import { seesChange } from './seen-change.js';
-import { noteAgent, noteSums, noteTotals, noteUse } from './usage.js';
+import type { SubscriberGroup } from '../step/watchers.js';
+import type { ViewAuthorizer } from '../validation/eyes.js';
+import { type EventBody, addToBatch, type Topic, publishEvent } from './broadcast.js';
+import type { StateChange, ChangeOf, FrameworkReason } from './change.js';
+import { countEvent } from './counts.js';
+import { isChangeVisible } from './seen-change.js';
+import { markAgentDirty, markSumsDirty, markTotalsDirty, markUsageDirty } from './usage.js';
 
-export function tellWatchers(context: Context, change: Change): void {
-  for (const audience of context.watchers.audiences) {
-    const { eyes } = audience;
+export function publishToWatchers(context: Context, change: StateChange): void {
+  for (const group of context.watchers.audiences) {
+    const { eyes } = group;
     if (eyes !== undefined) {
-      if ((change.type === 'framework-updated' || change.type === 'framework-widened') && comesOrGoes(eyes, change)) {
+      if ((change.type === 'framework-updated' || change.type === 'framework-widened') && changesVisibility(eyes, change)) {
         // All of the framework's tasks and offers appear or disappear with it, so send a new snapshot.
-        for (const watcher of audience.watchers) watcher.begin();
+        for (const watcher of group.watchers) watcher.begin();
         continue;
       }
-      if (!seesChange(eyes, change)) {
+      if (!isChangeVisible(eyes, change)) {
         // A hidden framework's usage still changes what is free on the agent.
         const agentId = agentUsedBy(change);
-        if (agentId !== undefined) noteAgent(context, audience, agentId);
+        if (agentId !== undefined) markAgentDirty(context, group, agentId);
         continue;
       }
-      countHappening(audience, change);
+      countEvent(group, change);
     }
-    tellAudience(context, audience, change);
+    publishToGroup(context, group, change);
   }
 }
 
 /** A new role may make a framework visible, and another principal or user may hide it. */
-function comesOrGoes(
-  eyes: Eyes,
+function changesVisibility(
+  eyes: ViewAuthorizer,
   { before, framework }: ChangeOf<'framework-updated'> | ChangeOf<'framework-widened'>,
 ): boolean {
   return (eyes.of(before) === undefined) !== (eyes.of(framework.scope) === undefined);
 }
 
 /** Returns the agent whose used or offered resources the change affects, if any. */
-function agentUsedBy(change: Change): string | undefined {
+function agentUsedBy(change: StateChange): string | undefined {
   switch (change.type) {
     case 'task-added':
     case 'task-updated':
@@ -61,54 +61,54 @@ function agentUsedBy(change: Change): string | undefined {
   }
 }
 
-function tellAudience(context: Context, audience: Audience, change: Change): void {
+function publishToGroup(context: Context, group: SubscriberGroup, change: StateChange): void {
   switch (change.type) {
     case 'task-added':
-      join(context, audience, TASKS_UPDATED, change.task);
-      noteUse(context, audience, change.task);
+      addToBatch(context, group, TASKS_UPDATED, change.task);
+      markUsageDirty(context, group, change.task);
       return;
     case 'task-updated':
-      join(context, audience, TASKS_UPDATED, change.task);
-      if (change.hasEnded) noteUse(context, audience, change.task);
+      addToBatch(context, group, TASKS_UPDATED, change.task);
+      if (change.hasEnded) markUsageDirty(context, group, change.task);
       return;
     case 'task-resized':
     case 'task-moved':
-      join(context, audience, TASKS_UPDATED, change.task);
+      addToBatch(context, group, TASKS_UPDATED, change.task);
       return;
     case 'task-forgotten':
-      tellForgotten(context, audience, change);
+      publishEviction(context, group, change);
       return;
     case 'use-changed':
-      noteUse(context, audience, change);
+      markUsageDirty(context, group, change);
       return;
     case 'offer-made':
-      join(context, audience, OFFERS_MADE, change.offer);
-      noteUse(context, audience, change.offer);
+      addToBatch(context, group, OFFERS_MADE, change.offer);
+      markUsageDirty(context, group, change.offer);
       return;
     case 'offer-ended':
-      join(context, audience, OFFERS_ENDED, change);
-      noteUse(context, audience, change.offer);
+      addToBatch(context, group, OFFERS_ENDED, change);
+      markUsageDirty(context, group, change.offer);
       return;
     case 'agent-changed':
-      join(context, audience, agentsUpdated(change), change.agentId);
-      noteTotals(context, audience);
+      addToBatch(context, group, agentsUpdated(change), change.agentId);
+      markTotalsDirty(context, group);
       return;
     case 'agent-removed':
-      tellEvent(context, audience, 'AGENTS', agentRemoved(change));
-      noteTotals(context, audience);
+      publishEvent(context, group, 'AGENTS', agentRemoved(change));
+      markTotalsDirty(context, group);
       return;
     case 'framework-added':
     case 'framework-updated':
     case 'framework-changed':
-      tellFrameworkState(context, audience, change);
-      if (change.reason !== 'RECOVERED') noteSums(context, audience);
+      publishFrameworkState(context, group, change);
+      if (change.reason !== 'RECOVERED') markSumsDirty(context, group);
       return;
     case 'framework-removed':
-      tellFrameworkRemoved(context, audience, change);
+      publishFrameworkRemoved(context, group, change);
       return;
     case 'launch-judged':
     case 'sums-changed':
-      noteSums(context, audience);
+      markSumsDirty(context, group);
       return;
     default:
   }
@@ -117,37 +117,37 @@ function tellAudience(context: Context, audience: Audience, change: Change): voi
 const TASKS_UPDATED: Topic<TaskView> = {
   key: 'TASKS_UPDATED',
   to: 'TASKS',
-  build: (_audience, tasks) => ({ type: 'TASKS_UPDATED', tasks_updated: tasks.map(taskPicture) }),
+  build: (_group, tasks) => ({ type: 'TASKS_UPDATED', tasks_updated: tasks.map(toApiTask) }),
 };
 
 const TASKS_REMOVED: Topic<TaskView> = {
   key: 'TASKS_REMOVED',
   to: 'TASKS',
-  build: (_audience, tasks) => ({
+  build: (_group, tasks) => ({
     type: 'TASKS_REMOVED',
     tasks_removed: tasks.map(({ message: { framework_id, task_id } }) => ({ framework_id, task_id })),
   }),
 };
 
 /** Publishes a task's eviction. If another task has the same id, publishes that task instead. */
-function tellForgotten(context: Context, audience: Audience, { framework, task }: ChangeOf<'task-forgotten'>): void {
-  if (!audience.watches('TASKS')) return;
-  const { tasks, unreachableTasks, completedTasks } = asSeen(audience, framework) ?? framework;
-  const namesake = tasks.get(task.id) ?? unreachableTasks.get(task.id) ?? completedTasks.find(task.id);
-  if (namesake === undefined) join(context, audience, TASKS_REMOVED, task);
-  else join(context, audience, TASKS_UPDATED, namesake);
+function publishEviction(context: Context, group: SubscriberGroup, { framework, task }: ChangeOf<'task-forgotten'>): void {
+  if (!group.watches('TASKS')) return;
+  const { tasks, unreachableTasks, completedTasks } = visibleFramework(group, framework) ?? framework;
+  const sameIdTask = tasks.get(task.id) ?? unreachableTasks.get(task.id) ?? completedTasks.find(task.id);
+  if (sameIdTask === undefined) addToBatch(context, group, TASKS_REMOVED, task);
+  else addToBatch(context, group, TASKS_UPDATED, sameIdTask);
 }
 
 const OFFERS_MADE: Topic<OfferView> = {
   key: 'OFFERS_MADE',
   to: 'OFFERS',
-  build: (_audience, offers) => ({ type: 'OFFERS_MADE', offers_made: offers.map(offerPicture) }),
+  build: (_group, offers) => ({ type: 'OFFERS_MADE', offers_made: offers.map(toApiOffer) }),
 };
 
 const OFFERS_ENDED: Topic<ChangeOf<'offer-ended'>> = {
   key: 'OFFERS_ENDED',
   to: 'OFFERS',
-  build: (_audience, ended) => ({
+  build: (_group, ended) => ({
     type: 'OFFERS_ENDED',
     offers_ended: ended.map(({ offer, ending }) => ({
       offer_id: { value: offer.id },
@@ -164,7 +164,7 @@ function agentsUpdated({ reason, message }: ChangeOf<'agent-changed'>): Topic<st
     key: `AGENTS_UPDATED ${reason} ${message ?? ''}`,
     to: 'AGENTS',
     build: ({ cluster }, ids) => {
-      const agents = ids.map((id) => agentPicture(cluster, id)).filter((agent) => agent !== undefined);
+      const agents = ids.map((id) => toApiAgent(cluster, id)).filter((agent) => agent !== undefined);
       return agents.length === 0 ? undefined : { type: 'AGENTS_UPDATED', agents_updated: { reason, agents, message } };
     },
   };
@@ -181,41 +181,41 @@ function frameworksUpdated(reason: FrameworkReason): Topic<api.Framework> {
   return {
     key: `FRAMEWORKS_UPDATED ${reason}`,
     to: 'FRAMEWORKS',
-    build: (_audience, frameworks) => ({
+    build: (_group, frameworks) => ({
       type: 'FRAMEWORKS_UPDATED',
       frameworks_updated: { reason, frameworks: [...frameworks] },
     }),
   };
 }
 
-function tellFrameworkState(
+function publishFrameworkState(
   context: Context,
-  audience: Audience,
+  group: SubscriberGroup,
   { framework, reason }: { readonly framework: FrameworkRecord; readonly reason: FrameworkReason },
 ): void {
-  if (!audience.watches('FRAMEWORKS')) return;
-  const seen = asSeen(audience, framework);
-  if (seen !== undefined) join(context, audience, frameworksUpdated(reason), frameworkPicture(audience.cluster, seen));
+  if (!group.watches('FRAMEWORKS')) return;
+  const seen = visibleFramework(group, framework);
+  if (seen !== undefined) addToBatch(context, group, frameworksUpdated(reason), toApiFramework(group.cluster, seen));
 }
 
 /**
  * Publishes a removal. An evicted framework's tasks are removed with it; any other framework is then reported as
  * completed.
  */
-function tellFrameworkRemoved(
+function publishFrameworkRemoved(
   context: Context,
-  audience: Audience,
+  group: SubscriberGroup,
   { framework, reason }: ChangeOf<'framework-removed'>,
 ): void {
   const isForgotten = reason === 'FORGOTTEN';
   if (isForgotten)
-    for (const task of asSeen(audience, framework)?.completedTasks ?? []) join(context, audience, TASKS_REMOVED, task);
+    for (const task of visibleFramework(group, framework)?.completedTasks ?? []) addToBatch(context, group, TASKS_REMOVED, task);
   const framework_removed = { framework_id: { value: framework.id }, reason, name: framework.info.name };
-  tellEvent(context, audience, 'FRAMEWORKS', { type: 'FRAMEWORK_REMOVED', framework_removed });
-  if (!isForgotten) tellFrameworkState(context, audience, { framework, reason: 'CHANGED' });
+  publishEvent(context, group, 'FRAMEWORKS', { type: 'FRAMEWORK_REMOVED', framework_removed });
+  if (!isForgotten) publishFrameworkState(context, group, { framework, reason: 'CHANGED' });
 }
 
 /** Returns the framework filtered for the group, or undefined if it is hidden. */
-function asSeen({ eyes }: Audience, framework: FrameworkRecord): FrameworkView | undefined {
-  return eyes === undefined ? framework : seenFramework(framework, eyes);
+function visibleFramework({ eyes }: SubscriberGroup, framework: FrameworkRecord): FrameworkView | undefined {
+  return eyes === undefined ? framework : filterFramework(framework, eyes);
 }

@@ -2,24 +2,24 @@
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { validateExecutorInfo } from '../../../../wire/validation/task.js';
 import { sameInAnyOrder, sameMessage } from '../model/equality.js';
-import { resourcesComplaint } from './resources.js';
-import type { LaunchSite } from './task.js';
+import { validateLaunchResources } from './resources.js';
+import type { LaunchContext } from './task.js';
 
-type Site = Pick<LaunchSite, 'agent' | 'framework'>;
+type ExecutorTarget = Pick<LaunchContext, 'agent' | 'framework'>;
 
-export function isRunning({ agent, framework }: Site, executorId: string): boolean {
+export function isExecutorRunning({ agent, framework }: ExecutorTarget, executorId: string): boolean {
   return agent.holdings.get(framework.id)?.executors.has(executorId) === true;
 }
 
 /**
  * Returns an error message if a normalized executor is invalid, or differs from a running executor with the same id.
  */
-export function executorComplaint(site: Site, executor: mesos.ExecutorInfo): string | undefined {
-  const { framework, agent } = site;
+export function validateLaunchExecutor(target: ExecutorTarget, executor: mesos.ExecutorInfo): string | undefined {
+  const { framework, agent } = target;
   if (executor.framework_id?.value !== framework.id)
     return `the executor is of framework '${executor.framework_id?.value}', the task of '${framework.id}'`;
-  const complaint = validateExecutorInfo(executor)?.message ?? resourcesComplaint(executor.resources ?? []);
-  if (complaint !== undefined) return complaint;
+  const error = validateExecutorInfo(executor)?.message ?? validateLaunchResources(executor.resources ?? []);
+  if (error !== undefined) return error;
   const running = agent.holdings.get(framework.id)?.executors.get(executor.executor_id.value);
   if (running === undefined || sameExecutor(running.info, executor)) return undefined;
   return `executor '${executor.executor_id.value}' runs on the agent already, with a different ExecutorInfo`;

@@ -5,7 +5,7 @@
 import type { ResourceEntry, Resources } from '../../../../offers/resources/resources.js';
 import type { Caller } from '../../../../security/caller.js';
 import type { Action } from '../../../../security/rules/actions.js';
-import { type ActionObject, type Approver, seesFramework } from '../../../../security/rules/approver.js';
+import { type ActionObject, type Approver, canViewFramework } from '../../../../security/rules/approver.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { ExecutorView, FrameworkScope, OfferView, TaskView } from '../model/view.js';
 import { frameworkObject } from './rights.js';
@@ -13,13 +13,13 @@ import { frameworkObject } from './rights.js';
 type Frameworks = ReadonlyMap<string, { readonly scope: FrameworkScope }>;
 
 /** Lookup tables for active and completed frameworks. */
-interface Books {
+interface FrameworkTables {
   readonly frameworks: Frameworks;
   readonly completedFrameworks: Frameworks;
 }
 
 /** Describes which parts of a visible framework the caller may view. */
-export interface Sight {
+export interface FrameworkVisibility {
   /** False if the framework also has roles that the caller may not see. */
   readonly isWhole: boolean;
   /** The framework's info without those roles. */
@@ -29,18 +29,18 @@ export interface Sight {
   seesExecutor(executor: Pick<ExecutorView, 'info' | 'resources'>): boolean;
 }
 
-export class Eyes {
+export class ViewAuthorizer {
   readonly #approver: Approver;
   readonly #caller: Caller;
-  readonly #books: Books;
+  readonly #tables: FrameworkTables;
   readonly #seesAllRoles: boolean;
-  readonly #sights = new WeakMap<FrameworkScope, { readonly sight: Sight | undefined }>();
+  readonly #visibilities = new WeakMap<FrameworkScope, { readonly sight: FrameworkVisibility | undefined }>();
   readonly #agentInfos = new WeakMap<mesos.AgentInfo, mesos.AgentInfo>();
 
-  constructor(approver: Approver, caller: Caller, { completedFrameworks, frameworks }: Books) {
+  constructor(approver: Approver, caller: Caller, { completedFrameworks, frameworks }: FrameworkTables) {
     this.#approver = approver;
     this.#caller = caller;
-    this.#books = { completedFrameworks, frameworks };
+    this.#tables = { completedFrameworks, frameworks };
     this.#seesAllRoles = approver.approvesAll(caller, 'view_roles');
   }
 
@@ -59,16 +59,16 @@ export class Eyes {
   }
 
   /** Returns the caller's visibility of a framework, or undefined if the framework is hidden entirely. */
-  of(scope: FrameworkScope): Sight | undefined {
-    const known = this.#sights.get(scope);
+  of(scope: FrameworkScope): FrameworkVisibility | undefined {
+    const known = this.#visibilities.get(scope);
     if (known !== undefined) return known.sight;
-    const sight = this.#look(scope);
-    this.#sights.set(scope, { sight });
+    const sight = this.#evaluate(scope);
+    this.#visibilities.set(scope, { sight });
     return sight;
   }
 
-  ofFramework(id: string): Sight | undefined {
-    const { completedFrameworks, frameworks } = this.#books;
+  ofFramework(id: string): FrameworkVisibility | undefined {
+    const { completedFrameworks, frameworks } = this.#tables;
     const framework = frameworks.get(id) ?? completedFrameworks.get(id);
     return framework === undefined ? undefined : this.of(framework.scope);
   }
@@ -77,11 +77,11 @@ export class Eyes {
     return this.ofFramework(frameworkId)?.includesRole(role) === true;
   }
 
-  #look(scope: FrameworkScope): Sight | undefined {
+  #evaluate(scope: FrameworkScope): FrameworkVisibility | undefined {
     const { info } = scope;
     const approves = (action: Action, object: ActionObject) => this.#approver.approves(this.#caller, action, object);
     const framework = frameworkObject(scope, info.user);
-    if (!seesFramework(approves, framework)) return undefined;
+    if (!canViewFramework(approves, framework)) return undefined;
     // The rules are asked once for each pair of role and user.
     const cached = (action: Action) => {
       const byRole = new Map<string | undefined, Map<string, boolean>>();

@@ -6,21 +6,21 @@ import { type Rejection, reject } from '../../../../base/rejection.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
 import { rolesOfFramework, validateSubscription } from '../../../../wire/validation/framework-info.js';
-import type { FrameworkFacts } from '../model/framework.js';
+import type { FrameworkSettings } from '../model/framework.js';
 import type { MasterCoreConfig } from '../options.js';
-import { unlistedComplaint } from './listed-roles.js';
+import { validateRolesListed } from './listed-roles.js';
 
 type Rules = Pick<
   MasterCoreConfig,
   'roles' | 'rootSubmissions' | 'offerConstraintsRe2MaxMem' | 'offerConstraintsRe2MaxProgramSize'
 >;
 
-export function checkedFacts(
+export function parseFrameworkSettings(
   rules: Rules,
   info: mesos.FrameworkInfo,
   suppressedRoles: readonly string[] = [],
   offerConstraints: scheduler.OfferConstraints | undefined = undefined,
-): FrameworkFacts | Rejection {
+): FrameworkSettings | Rejection {
   const regexLimits = {
     maxTextBytes: rules.offerConstraintsRe2MaxMem,
     maxProgramSize: rules.offerConstraintsRe2MaxProgramSize,
@@ -31,7 +31,7 @@ export function checkedFacts(
 }
 
 function flagsRejection(rules: Rules, info: mesos.FrameworkInfo): Rejection | undefined {
-  const unlisted = unlistedComplaint(rules, rolesOfFramework(info));
+  const unlisted = validateRolesListed(rules, rolesOfFramework(info));
   if (unlisted !== undefined) return unlisted;
   return info.user === 'root' && !rules.rootSubmissions
     ? reject('invalid', "user 'root' may not submit frameworks here (--no-root-submissions)")

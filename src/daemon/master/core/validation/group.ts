@@ -1,37 +1,37 @@
 /** Rules of task groups beyond those of their tasks. See docs/protocol.md#task-groups. */
 import { Resources } from '../../../../offers/resources/resources.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import { executorComplaint, sameExecutor } from './executor.js';
-import type { PreparedTask } from './preparation.js';
-import { overlapComplaint } from './resources.js';
-import { affordComplaint, type LaunchSite, sharesCgroups, taskComplaint } from './task.js';
+import { validateLaunchExecutor, sameExecutor } from './executor.js';
+import type { NormalizedTask } from './preparation.js';
+import { validateNoOverlap } from './resources.js';
+import { validateFitsOffers, type LaunchContext, sharesCgroups, validateLaunchedTask } from './task.js';
 
 const MIN_EXECUTOR_CPUS_MILLI = 10;
 const MIN_EXECUTOR_MEM_MILLI = 32_000;
 
 /** Returns an error message if the group is invalid. The tasks and the executor must already be normalized. */
-export function groupComplaint(
-  site: LaunchSite,
-  prepared: readonly PreparedTask[],
+export function validateGroupLaunch(
+  context: LaunchContext,
+  prepared: readonly NormalizedTask[],
   executor: mesos.ExecutorInfo,
 ): string | undefined {
   const tasks = prepared.map(({ info }) => info);
   if (tasks.length === 0) return 'the task group is empty';
   for (const task of prepared) {
-    const complaint = taskComplaint(site, task) ?? memberComplaint(task.info, executor);
-    if (complaint !== undefined) return `task '${task.info.task_id.value}' is invalid: ${complaint}`;
+    const error = validateLaunchedTask(context, task) ?? validateMember(task.info, executor);
+    if (error !== undefined) return `task '${task.info.task_id.value}' is invalid: ${error}`;
   }
   return (
-    duplicateComplaint(tasks) ??
-    groupExecutorComplaint(executor) ??
-    executorComplaint(site, executor) ??
-    overlapComplaint([...tasks.map((task) => task.resources ?? []), executor.resources ?? []]) ??
-    sharingComplaint(site, tasks, executor) ??
-    affordComplaint(site, prepared, executor)
+    validateUniqueIds(tasks) ??
+    validateGroupExecutor(executor) ??
+    validateLaunchExecutor(context, executor) ??
+    validateNoOverlap([...tasks.map((task) => task.resources ?? []), executor.resources ?? []]) ??
+    validateCgroupSharing(context, tasks, executor) ??
+    validateFitsOffers(context, prepared, executor)
   );
 }
 
-function memberComplaint(task: mesos.TaskInfo, executor: mesos.ExecutorInfo): string | undefined {
+function validateMember(task: mesos.TaskInfo, executor: mesos.ExecutorInfo): string | undefined {
   if (task.executor === undefined || !sameExecutor(task.executor, executor))
     return 'its executor is not that of the group';
   if (task.container?.type === 'DOCKER') return 'a Docker container cannot be part of a group';
@@ -44,7 +44,7 @@ function memberComplaint(task: mesos.TaskInfo, executor: mesos.ExecutorInfo): st
   return isLimited && sharesCgroups(task) ? 'limits need share_cgroups=false' : undefined;
 }
 
-function duplicateComplaint(tasks: readonly mesos.TaskInfo[]): string | undefined {
+function validateUniqueIds(tasks: readonly mesos.TaskInfo[]): string | undefined {
   const seen = new Set<string>();
   for (const { task_id } of tasks) {
     if (seen.has(task_id.value)) return `task id '${task_id.value}' is used twice in the group`;
@@ -53,7 +53,7 @@ function duplicateComplaint(tasks: readonly mesos.TaskInfo[]): string | undefine
   return undefined;
 }
 
-function groupExecutorComplaint(executor: mesos.ExecutorInfo): string | undefined {
+function validateGroupExecutor(executor: mesos.ExecutorInfo): string | undefined {
   if (executor.type === undefined || executor.type === 'UNKNOWN') return 'the type of the executor must be set';
   if (executor.container?.type === 'DOCKER') return 'the executor of a group cannot be in a Docker container';
   if (executor.container?.linux_info?.share_cgroups === true)
@@ -65,8 +65,8 @@ function groupExecutorComplaint(executor: mesos.ExecutorInfo): string | undefine
 }
 
 /** All tasks under one executor either share its cgroup or have their own. */
-function sharingComplaint(
-  { framework, agent }: LaunchSite,
+function validateCgroupSharing(
+  { framework, agent }: LaunchContext,
   tasks: readonly mesos.TaskInfo[],
   executor: mesos.ExecutorInfo,
 ): string | undefined {

@@ -3,7 +3,7 @@ import { type Rejection, reject } from '../../../../base/rejection.js';
 import type { MasterCoreConfig } from '../options.js';
 
 /** Returns a rejection for the first role that `--roles` does not list. */
-export function unlistedComplaint(
+export function validateRolesListed(
   { roles: listed }: Pick<MasterCoreConfig, 'roles'>,
   roles: Iterable<string>,
 ): Rejection | undefined {

@@ -16,7 +16,7 @@ import { MAX_OPERATIONS_PER_AGENT } from '../limits.js';
 import type { AgentRecord } from '../model/agent.js';
 import type { FrameworkRecord } from '../model/framework.js';
 
-export interface OperationSite {
+export interface OperationContext {
   readonly agent: AgentRecord;
   /** The principal of the framework or of the authenticated operator. */
   readonly principal: string | undefined;
@@ -35,34 +35,34 @@ const FEEDBACK_MISSING =
 const TOO_MANY = `${MAX_OPERATIONS_PER_AGENT} operations of the agent are under way or not acknowledged: try again later`;
 
 /** Validates a normalized operation and returns its resource conversion. Has no side effects. */
-export function admittedConversion(site: OperationSite, operation: mesos.Offer_Operation): Conversion | Rejection {
+export function validatedConversion(context: OperationContext, operation: mesos.Offer_Operation): Conversion | Rejection {
   if (operation.type === 'CREATE_DISK' || operation.type === 'DESTROY_DISK')
     return reject('unimplemented', `${operation.type} ${PROVIDERS_MISSING}`);
-  if (!site.agent.capabilitySet.has('AGENT_OPERATION_FEEDBACK')) return reject('invalid', FEEDBACK_MISSING);
+  if (!context.agent.capabilitySet.has('AGENT_OPERATION_FEEDBACK')) return reject('invalid', FEEDBACK_MISSING);
   const conversion = conversionOf(operation);
   if (isRejection(conversion)) return conversion;
-  const complaint =
-    idComplaint(site, operation) ?? resourceComplaints(site, operation) ?? typeComplaint(site, operation);
-  if (complaint !== undefined) return reject('invalid', complaint);
-  if (site.agent.operations.size >= MAX_OPERATIONS_PER_AGENT) return reject('unavailable', TOO_MANY);
-  const after = applyConversion(site.agent.total, unallocated(conversion));
+  const error =
+    validateOperationId(context, operation) ?? validateOperationResources(context, operation) ?? validateByType(context, operation);
+  if (error !== undefined) return reject('invalid', error);
+  if (context.agent.operations.size >= MAX_OPERATIONS_PER_AGENT) return reject('unavailable', TOO_MANY);
+  const after = applyConversion(context.agent.total, unallocated(conversion));
   return isRejection(after) ? after : conversion;
 }
 
-function idComplaint({ framework }: OperationSite, { id }: mesos.Offer_Operation): string | undefined {
+function validateOperationId({ framework }: OperationContext, { id }: mesos.Offer_Operation): string | undefined {
   if (id === undefined) return undefined;
   return framework?.operations.has(id.value) === true ? `operation id '${id.value}' is in use` : undefined;
 }
 
-function resourceComplaints(site: OperationSite, operation: mesos.Offer_Operation): string | undefined {
+function validateOperationResources(context: OperationContext, operation: mesos.Offer_Operation): string | undefined {
   for (const resource of resourcesIn(operation)) {
-    const complaint = resourceComplaint(site, resource);
-    if (complaint !== undefined) return `Resource '${resource.name}': ${complaint}`;
+    const error = validateResourceSupport(context, resource);
+    if (error !== undefined) return `Resource '${resource.name}': ${error}`;
   }
   return undefined;
 }
 
-function resourceComplaint({ agent, framework }: OperationSite, resource: mesos.Resource): string | undefined {
+function validateResourceSupport({ agent, framework }: OperationContext, resource: mesos.Resource): string | undefined {
   const stack = resource.reservations ?? [];
   if (stack.length > 1 && !agent.capabilitySet.has('RESERVATION_REFINEMENT'))
     return 'the agent does not support refined reservations';
@@ -73,40 +73,40 @@ function resourceComplaint({ agent, framework }: OperationSite, resource: mesos.
   return undefined;
 }
 
-function typeComplaint(site: OperationSite, operation: mesos.Offer_Operation): string | undefined {
+function validateByType(context: OperationContext, operation: mesos.Offer_Operation): string | undefined {
   switch (operation.type) {
     case 'RESERVE':
-      return reserveComplaint(site, operation.reserve ?? {});
+      return validateReserve(context, operation.reserve ?? {});
     case 'CREATE':
-      return createComplaint(site, operation.create?.volumes ?? []);
+      return validateCreate(context, operation.create?.volumes ?? []);
     case 'DESTROY':
-      return destroyComplaint(site, operation.destroy?.volumes ?? []);
+      return validateDestroy(context, operation.destroy?.volumes ?? []);
     case 'GROW_VOLUME':
     case 'SHRINK_VOLUME':
-      return site.agent.capabilitySet.has('RESIZE_VOLUME') ? undefined : 'the agent cannot resize volumes';
+      return context.agent.capabilitySet.has('RESIZE_VOLUME') ? undefined : 'the agent cannot resize volumes';
     default:
       return undefined;
   }
 }
 
-function reserveComplaint(
-  site: OperationSite,
+function validateReserve(
+  context: OperationContext,
   { resources, source }: mesos.Offer_Operation_Reserve,
 ): string | undefined {
-  if (site.framework !== undefined && (source ?? []).length > 0)
+  if (context.framework !== undefined && (source ?? []).length > 0)
     return "'reserve.source' is for operators only: unreserve first";
   for (const { reservations, allocation_info } of resources ?? []) {
     const { role, principal } = reservations?.at(-1) ?? {};
-    const complaint =
-      roleComplaint(site, role ?? '', allocation_info?.role) ??
-      principalComplaint(site, principal, 'the last reservation');
-    if (complaint !== undefined) return complaint;
+    const error =
+      validateReservationRole(context, role ?? '', allocation_info?.role) ??
+      validatePrincipal(context, principal, 'the last reservation');
+    if (error !== undefined) return error;
   }
   return undefined;
 }
 
-function roleComplaint(
-  { framework, roles }: OperationSite,
+function validateReservationRole(
+  { framework, roles }: OperationContext,
   role: string,
   allocationRole: string | undefined,
 ): string | undefined {
@@ -118,8 +118,8 @@ function roleComplaint(
   return framework.roles.includes(role) ? undefined : `the framework is not subscribed to role '${role}'`;
 }
 
-function principalComplaint(
-  { principal }: OperationSite,
+function validatePrincipal(
+  { principal }: OperationContext,
   given: string | undefined,
   where: string,
 ): string | undefined {
@@ -129,17 +129,17 @@ function principalComplaint(
     : `${where} has the principal '${given}' instead of '${principal}'`;
 }
 
-function createComplaint(site: OperationSite, volumes: readonly mesos.Resource[]): string | undefined {
+function validateCreate(context: OperationContext, volumes: readonly mesos.Resource[]): string | undefined {
   for (const { shared, disk } of volumes) {
-    if (shared !== undefined && site.framework?.has('SHARED_RESOURCES') === false)
+    if (shared !== undefined && context.framework?.has('SHARED_RESOURCES') === false)
       return 'shared volumes need the framework capability SHARED_RESOURCES';
-    const complaint = principalComplaint(site, disk?.persistence?.principal, "the volume's persistence");
-    if (complaint !== undefined) return complaint;
+    const error = validatePrincipal(context, disk?.persistence?.principal, "the volume's persistence");
+    if (error !== undefined) return error;
   }
   return undefined;
 }
 
-function destroyComplaint({ agent }: OperationSite, volumes: readonly mesos.Resource[]): string | undefined {
+function validateDestroy({ agent }: OperationContext, volumes: readonly mesos.Resource[]): string | undefined {
   for (const volume of volumes) {
     const [entry] = Resources.of([volume]).entries;
     const id = volume.disk?.persistence?.id;

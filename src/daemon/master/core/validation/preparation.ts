@@ -8,9 +8,9 @@ import { mapResources, resourcesIn } from '../../../../offers/resources/operatio
 import { Resources } from '../../../../offers/resources/resources.js';
 import { toPostRefinement, upgradeResource, validateResources } from '../../../../offers/resources/validation.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import { resourcesComplaint } from './resources.js';
+import { validateLaunchResources } from './resources.js';
 
-export interface PreparedTask {
+export interface NormalizedTask {
   readonly info: mesos.TaskInfo;
   /** The resources of `info`, tagged with allocation_info. */
   readonly resources: Resources;
@@ -28,7 +28,7 @@ interface PreparedResources {
  * Normalizes the tasks of one ACCEPT. They nearly always request the same resources, so a task with the same plain
  * resources as its predecessor shares its list and `Resources`, which are parsed, validated and stored only once.
  */
-export class TaskPreparation {
+export class TaskNormalizer {
   #given: readonly mesos.Resource[] = [];
   #prepared: PreparedResources | Rejection | undefined;
 
@@ -37,11 +37,11 @@ export class TaskPreparation {
     private readonly role: string,
   ) {}
 
-  prepare(task: mesos.TaskInfo): PreparedTask | Rejection {
+  prepare(task: mesos.TaskInfo): NormalizedTask | Rejection {
     const { frameworkId, role } = this;
     const prepared = this.#prepareResources(task.resources ?? []);
     if (isRejection(prepared)) return prepared;
-    const executor = task.executor === undefined ? undefined : preparedExecutor(task.executor, frameworkId, role);
+    const executor = task.executor === undefined ? undefined : normalizeExecutor(task.executor, frameworkId, role);
     if (isRejection(executor)) return executor;
     const health_check = task.health_check === undefined ? undefined : preparedHealthCheck(task.health_check);
     const info = taskWith(task, prepared.wire, executor, health_check);
@@ -54,7 +54,7 @@ export class TaskPreparation {
     const wire = preparedResources(given, this.role);
     this.#prepared = isRejection(wire)
       ? wire
-      : { wire, resources: Resources.of(wire), complaint: resourcesComplaint(wire) };
+      : { wire, resources: Resources.of(wire), complaint: validateLaunchResources(wire) };
     return this.#prepared;
   }
 }
@@ -121,7 +121,7 @@ function isPlainScalar(resource: mesos.Resource): boolean {
   );
 }
 
-export function preparedExecutor(
+export function normalizeExecutor(
   executor: mesos.ExecutorInfo,
   frameworkId: string,
   role: string,
@@ -135,7 +135,7 @@ export function preparedExecutor(
  * Normalizes the resources of a reservation or volume operation. For operator calls, `role` is undefined and no
  * allocation role is added.
  */
-export function preparedOperation(
+export function normalizeOperation(
   operation: mesos.Offer_Operation,
   role: string | undefined,
 ): mesos.Offer_Operation | Rejection {

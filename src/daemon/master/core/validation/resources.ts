@@ -7,34 +7,34 @@ import type * as mesos from '../../../../wire/gen/mesos.js';
 import { validateId } from '../../../../wire/validation/ids.js';
 
 /** Returns an error message if the normalized resources of a task or executor are invalid. */
-export function resourcesComplaint(resources: readonly mesos.Resource[]): string | undefined {
+export function validateLaunchResources(resources: readonly mesos.Resource[]): string | undefined {
   return (
-    gpusComplaint(resources) ??
-    firstComplaint(resources, diskComplaint) ??
-    firstComplaint(resources, revocableComplaint) ??
-    persistenceIdsComplaint(resources) ??
-    allocationComplaint(resources) ??
-    mixComplaint(resources)
+    validateGpus(resources) ??
+    firstError(resources, validateDisk) ??
+    firstError(resources, validateRevocable) ??
+    validatePersistenceIds(resources) ??
+    validateSingleRole(resources) ??
+    validateNoRevocableMix(resources)
   );
 }
 
-function firstComplaint(
+function firstError(
   resources: readonly mesos.Resource[],
-  complaintOf: (resource: mesos.Resource) => string | undefined,
+  validate: (resource: mesos.Resource) => string | undefined,
 ): string | undefined {
   for (const resource of resources) {
-    const complaint = complaintOf(resource);
-    if (complaint !== undefined) return complaint;
+    const error = validate(resource);
+    if (error !== undefined) return error;
   }
   return undefined;
 }
 
-function gpusComplaint(resources: readonly mesos.Resource[]): string | undefined {
+function validateGpus(resources: readonly mesos.Resource[]): string | undefined {
   const isFractional = ({ name, scalar }: mesos.Resource) => name === 'gpus' && !Number.isInteger(scalar?.value ?? 0);
   return resources.some(isFractional) ? "the 'gpus' resource must be a whole number" : undefined;
 }
 
-function diskComplaint(resource: mesos.Resource): string | undefined {
+function validateDisk(resource: mesos.Resource): string | undefined {
   const { disk } = resource;
   if (disk === undefined) return undefined;
   const { persistence, volume, source } = disk;
@@ -49,14 +49,14 @@ function diskComplaint(resource: mesos.Resource): string | undefined {
   return validateId(persistence.id, 'persistence id')?.message;
 }
 
-function revocableComplaint(resource: mesos.Resource): string | undefined {
+function validateRevocable(resource: mesos.Resource): string | undefined {
   const isDynamic = resource.reservations?.at(-1)?.type === 'DYNAMIC';
   return isDynamic && resource.revocable !== undefined
     ? 'dynamically reserved resources cannot be revocable'
     : undefined;
 }
 
-function persistenceIdsComplaint(resources: readonly mesos.Resource[]): string | undefined {
+function validatePersistenceIds(resources: readonly mesos.Resource[]): string | undefined {
   const seen = new Set<string>();
   for (const { disk, reservations, shared } of resources) {
     if (disk?.persistence === undefined || shared !== undefined) continue;
@@ -67,12 +67,12 @@ function persistenceIdsComplaint(resources: readonly mesos.Resource[]): string |
   return undefined;
 }
 
-function allocationComplaint(resources: readonly mesos.Resource[]): string | undefined {
+function validateSingleRole(resources: readonly mesos.Resource[]): string | undefined {
   const roles = new Set(resources.map(({ allocation_info }) => allocation_info?.role));
   return roles.size > 1 ? 'the resources are allocated to more than one role' : undefined;
 }
 
-function mixComplaint(resources: readonly mesos.Resource[]): string | undefined {
+function validateNoRevocableMix(resources: readonly mesos.Resource[]): string | undefined {
   const revocable = new Set(resources.filter((resource) => resource.revocable !== undefined).map(({ name }) => name));
   const mixed = resources.find((resource) => resource.revocable === undefined && revocable.has(resource.name));
   return mixed === undefined ? undefined : `revocable and non-revocable '${mixed.name}' are mixed`;
@@ -82,7 +82,7 @@ function mixComplaint(resources: readonly mesos.Resource[]): string | undefined 
  * Returns an error message if several lists claim the same port or set item. Duplicates within one list are allowed, as
  * in Mesos.
  */
-export function overlapComplaint(lists: readonly (readonly mesos.Resource[])[]): string | undefined {
+export function validateNoOverlap(lists: readonly (readonly mesos.Resource[])[]): string | undefined {
   // Use loops, because this runs for every task and `flatMap` is slow.
   const parts: Resources[] = [];
   for (const list of lists) {
@@ -92,8 +92,8 @@ export function overlapComplaint(lists: readonly (readonly mesos.Resource[])[]):
   if (parts.length < 2) return undefined;
   const merged = Resources.sum(parts);
   for (const name of merged.names()) {
-    const asked = parts.reduce((sum, part) => sum + part.quantityMilli(name), 0);
-    if (asked > merged.quantityMilli(name)) return `the same '${name}' are asked for more than once`;
+    const requested = parts.reduce((sum, part) => sum + part.quantityMilli(name), 0);
+    if (requested > merged.quantityMilli(name)) return `the same '${name}' are asked for more than once`;
   }
   return undefined;
 }

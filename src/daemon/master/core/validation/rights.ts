@@ -3,34 +3,34 @@
  * src/master/authorization.cpp). Callers decide how to report a denial. See docs/security.md.
  */
 
-import { type Caller, isServices } from '../../../../security/caller.js';
-import { type MesosActionName, SEEING_EVERYTHING } from '../../../../security/rules/actions.js';
+import { type Caller, isServicesCaller } from '../../../../security/caller.js';
+import { type MesosActionName, FULL_VISIBILITY_ACTIONS } from '../../../../security/rules/actions.js';
 import { type ActionObject, ALLOWS_EVERYTHING, type Approver } from '../../../../security/rules/approver.js';
 import { mayActAsRoot } from '../../../../security/rules/root-user.js';
 import { dockerSemanticsOf } from '../../../../wire/docker-semantics.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { isTaskLaunch } from '../../../../wire/launch-label.js';
-import { isEngineContainer } from '../../../../wire/system-container.js';
+import { isDockerEngineContainer } from '../../../../wire/system-container.js';
 import { rolesOfFramework } from '../../../../wire/validation/framework-info.js';
 import { DEFAULT_ROLE } from '../../../../wire/validation/roles.js';
-import { rootPowerOf } from '../../../../wire/validation/root-power.js';
+import { rootEquivalenceReason } from '../../../../wire/validation/root-power.js';
 import { usersOfTask } from '../../../../wire/validation/task-users.js';
 import type { FrameworkScope } from '../model/view.js';
 
 /** An action and its object. An undefined object stands for any object. */
-export type Asked = readonly [action: MesosActionName, object?: ActionObject | undefined];
+export type RequiredPermission = readonly [action: MesosActionName, object?: ActionObject | undefined];
 
-export function mayAll(approver: Approver, caller: Caller, asked: readonly Asked[]): boolean {
-  return asked.every(([action, object]) => approver.approves(caller, action, object));
+export function hasAllPermissions(approver: Approver, caller: Caller, required: readonly RequiredPermission[]): boolean {
+  return required.every(([action, object]) => approver.approves(caller, action, object));
 }
 
 /** Returns whether the caller may view the whole cluster. */
 export function seesEverything(approver: Approver, caller: Caller): boolean {
-  return SEEING_EVERYTHING.every((action) => approver.approvesAll(caller, action));
+  return FULL_VISIBILITY_ACTIONS.every((action) => approver.approvesAll(caller, action));
 }
 
 /** Returns a key that is equal for callers with the same visibility. '' means unrestricted. */
-export function sightOf(approver: Approver, caller: Caller): string {
+export function visibilityKeyOf(approver: Approver, caller: Caller): string {
   if (seesEverything(approver, caller)) return '';
   // These are all the caller fields on which authorization depends.
   const { claims, isRoot, level, principal, roles, runAs } = caller;
@@ -38,12 +38,12 @@ export function sightOf(approver: Approver, caller: Caller): string {
 }
 
 /** Returns the identity to authorize. An unauthenticated scheduler acts as the principal in its FrameworkInfo. */
-export function schedulerOf(caller: Caller, { principal }: mesos.FrameworkInfo): Caller {
+export function schedulerCallerOf(caller: Caller, { principal }: mesos.FrameworkInfo): Caller {
   return caller.principal !== undefined || principal === undefined ? caller : { ...caller, principal };
 }
 
 /** Returns the Mesos error message if the authenticated principal differs from the framework's. */
-export function principalComplaint({ principal }: Caller, info: mesos.FrameworkInfo): string | undefined {
+export function validateFrameworkPrincipal({ principal }: Caller, info: mesos.FrameworkInfo): string | undefined {
   if (principal === undefined || principal === info.principal) return undefined;
   return `Authenticated principal '${principal}' does not match principal '${info.principal ?? ''}' set in \`FrameworkInfo\``;
 }
@@ -54,17 +54,17 @@ export function frameworkObject({ info, roles }: FrameworkScope, value: string, 
 }
 
 /** Returns the Mesos error message if the caller may not register a framework with these roles. */
-export function registrationComplaint(
+export function authorizeRegistration(
   approver: Approver,
   caller: Caller,
   info: mesos.FrameworkInfo,
 ): string | undefined {
   const roles = rolesOfFramework(info);
-  const asked =
+  const required =
     roles.length === 0
       ? [['register_frameworks'] as const]
       : roles.map((value) => ['register_frameworks', { value }] as const);
-  return mayAll(approver, schedulerOf(caller, info), asked)
+  return hasAllPermissions(approver, schedulerCallerOf(caller, info), required)
     ? undefined
     : `Not authorized to register framework ${info.id?.value ?? ''} with roles { ${[...roles].sort().join(', ')} }${launchHint(info, '--role', roles, caller.roles)}`;
 }
@@ -85,27 +85,27 @@ function launchHint(
 }
 
 function userHint(caller: Caller, info: mesos.FrameworkInfo, task: mesos.TaskInfo, refused: string): string {
-  if (isTaskLaunch(info.labels) && isEngineContainer(task.container) && (refused === 'root' || !mayActAsRoot(caller)))
+  if (isTaskLaunch(info.labels) && isDockerEngineContainer(task.container) && (refused === 'root' || !mayActAsRoot(caller)))
     return '. A Docker engine needs root, so leave out --runtime docker';
   return launchHint(info, dockerSemanticsOf(task) === undefined ? '--user' : '--host-user', [refused], caller.runAs);
 }
 
 /** Returns an error message if the caller may not register an agent with these static reservations. */
-export function agentComplaint(approver: Approver, caller: Caller, info: mesos.AgentInfo): string | undefined {
+export function authorizeAgent(approver: Approver, caller: Caller, info: mesos.AgentInfo): string | undefined {
   const roles = new Set((info.resources ?? []).map((resource) => roleOf(stackOf(resource).at(-1))));
   roles.delete(DEFAULT_ROLE);
-  const asked: readonly Asked[] = [
+  const required: readonly RequiredPermission[] = [
     ['register_agents'],
-    ...Array.from(roles, (value): Asked => ['reserve_resources', { value }]),
+    ...Array.from(roles, (value): RequiredPermission => ['reserve_resources', { value }]),
   ];
-  const refused = refusedOf(approver, caller, asked);
+  const refused = firstDenied(approver, caller, required);
   return refused === undefined
     ? undefined
     : `${nameOf(caller)} is not authorized to ${refused}: see --acls of the masters`;
 }
 
 /** Returns an error message unless the caller may run as every user that the task uses. `role` is the offer's role. */
-export function rightsComplaint(
+export function authorizeLaunch(
   approver: Approver,
   caller: Caller,
   { info, task, role }: { readonly info: mesos.FrameworkInfo; readonly task: mesos.TaskInfo; readonly role: string },
@@ -116,10 +116,10 @@ export function rightsComplaint(
     if (!approver.approves(caller, 'run_tasks', { value, owner: info.principal, roles: [role] }))
       return `${nameOf(caller)} is not authorized to run tasks as user '${value}'${userHint(caller, info, task, value)}`;
   // The services check an app when it is submitted, and those that an earlier release stored must keep running.
-  const needsRoot = !isServices(caller) && [task.container, task.executor?.container].some(isEngineContainer);
+  const needsRoot = !isServicesCaller(caller) && [task.container, task.executor?.container].some(isDockerEngineContainer);
   const power = (needsRoot ? mayRunAsRoot(approver, caller, info, role) : mayActAsRoot(caller))
     ? undefined
-    : (rootPowerOf(task.container) ?? rootPowerOf(task.executor?.container));
+    : (rootEquivalenceReason(task.container) ?? rootEquivalenceReason(task.executor?.container));
   return power === undefined ? undefined : `${nameOf(caller)} may not run tasks as root, and ${power}`;
 }
 
@@ -132,18 +132,18 @@ export function mayRunAsRoot(approver: Approver, caller: Caller, info: mesos.Fra
  * Returns an error message if the caller may not perform the operation. Its resources must be in the reservation stack
  * format.
  */
-export function operationComplaint(
+export function authorizeOperation(
   approver: Approver,
   caller: Caller,
   operation: mesos.Offer_Operation,
 ): string | undefined {
-  const refused = refusedOf(approver, caller, askedBy(operation));
+  const refused = firstDenied(approver, caller, requiredPermissions(operation));
   return refused === undefined ? undefined : `${nameOf(caller)} is not authorized to ${refused}`;
 }
 
 /** Describes the first denied permission, or returns undefined if all are granted. */
-function refusedOf(approver: Approver, caller: Caller, asked: readonly Asked[]): string | undefined {
-  const refused = asked.find(([action, object]) => !approver.approves(caller, action, object));
+function firstDenied(approver: Approver, caller: Caller, required: readonly RequiredPermission[]): string | undefined {
+  const refused = required.find(([action, object]) => !approver.approves(caller, action, object));
   if (refused === undefined) return undefined;
   const [action, object] = refused;
   return `${action.replaceAll('_', ' ')}${object?.value === undefined ? '' : ` of '${object.value}'`}`;
@@ -153,7 +153,7 @@ function nameOf({ principal }: Caller): string {
   return principal === undefined ? 'Whoever gives no principal' : `Principal '${principal}'`;
 }
 
-function askedBy(operation: mesos.Offer_Operation): readonly Asked[] {
+function requiredPermissions(operation: mesos.Offer_Operation): readonly RequiredPermission[] {
   const { reserve, unreserve, create, destroy, grow_volume: grow, shrink_volume: shrink } = operation;
   switch (operation.type) {
     case 'RESERVE':
@@ -184,10 +184,10 @@ type Reservation = mesos.Resource_ReservationInfo | undefined;
  * Returns the permissions for RESERVE. With a `source`, the reservations that differ from the target are unreserved and
  * then reserved again.
  */
-function reservations({ resources = [], source = [] }: mesos.Offer_Operation_Reserve): readonly Asked[] {
+function reservations({ resources = [], source = [] }: mesos.Offer_Operation_Reserve): readonly RequiredPermission[] {
   if (source.length === 0) return resources.map((resource) => ofRole('reserve_resources', stackOf(resource).at(-1)));
   const target = resources[0] === undefined ? [] : stackOf(resources[0]);
-  return source.flatMap((resource): readonly Asked[] => {
+  return source.flatMap((resource): readonly RequiredPermission[] => {
     const before = stackOf(resource);
     let common = 0;
     while (common < before.length && common < target.length && isSame(before[common], target[common])) common++;
@@ -210,10 +210,10 @@ function roleOf(reservation: Reservation): string {
   return reservation?.role ?? DEFAULT_ROLE;
 }
 
-function ofRole(action: MesosActionName, reservation: Reservation): Asked {
+function ofRole(action: MesosActionName, reservation: Reservation): RequiredPermission {
   return [action, { value: roleOf(reservation) }];
 }
 
-function unreservation(reservation: Reservation): Asked {
+function unreservation(reservation: Reservation): RequiredPermission {
   return ['unreserve_resources', { value: reservation?.principal, roles: [roleOf(reservation)] }];
 }

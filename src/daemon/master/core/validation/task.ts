@@ -6,14 +6,14 @@ import { Resources } from '../../../../offers/resources/resources.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { validateTaskInfo } from '../../../../wire/validation/task.js';
 import type { AgentRecord } from '../model/agent.js';
-import { executorComplaint, isRunning } from './executor.js';
-import type { PreparedTask } from './preparation.js';
-import { overlapComplaint } from './resources.js';
+import { validateLaunchExecutor, isExecutorRunning } from './executor.js';
+import type { NormalizedTask } from './preparation.js';
+import { validateNoOverlap } from './resources.js';
 
 type TaskIds = Pick<ReadonlySet<string>, 'has'>;
 
 /** The framework and agent of a launch, and the offered resources available to it. */
-export interface LaunchSite {
+export interface LaunchContext {
   readonly framework: { readonly id: string; readonly tasks: TaskIds; readonly unreachableTasks: TaskIds };
   readonly agent: Pick<AgentRecord, 'id' | 'capabilitySet' | 'holdings'>;
   readonly offered: Resources;
@@ -21,20 +21,20 @@ export interface LaunchSite {
 }
 
 /** Returns an error message if a normalized task of a LAUNCH is invalid. */
-export function launchComplaint(site: LaunchSite, prepared: PreparedTask): string | undefined {
+export function validateLaunch(context: LaunchContext, prepared: NormalizedTask): string | undefined {
   const task = prepared.info;
   return (
-    taskComplaint(site, prepared) ??
-    formComplaint(site, task) ??
-    overlapComplaint([task.resources ?? [], task.executor?.resources ?? []]) ??
-    affordComplaint(site, [prepared], task.executor) ??
+    validateLaunchedTask(context, prepared) ??
+    validateCommandOrExecutor(context, task) ??
+    validateNoOverlap([task.resources ?? [], task.executor?.resources ?? []]) ??
+    validateFitsOffers(context, [prepared], task.executor) ??
     (sharesCgroups(task) ? undefined : 'share_cgroups=false is for task groups only')
   );
 }
 
 /** Checks rules 1 to 11, which also apply to tasks in groups. */
-export function taskComplaint(site: LaunchSite, prepared: PreparedTask): string | undefined {
-  const { framework, agent } = site;
+export function validateLaunchedTask(context: LaunchContext, prepared: NormalizedTask): string | undefined {
+  const { framework, agent } = context;
   const { info: task, resources } = prepared;
   if (framework.tasks.has(task.task_id.value) || framework.unreachableTasks.has(task.task_id.value))
     return `task id '${task.task_id.value}' is in use by another task`;
@@ -44,13 +44,13 @@ export function taskComplaint(site: LaunchSite, prepared: PreparedTask): string 
   return (
     validateTaskInfo(task)?.message ??
     prepared.resourcesComplaint ??
-    limitsComplaint(agent, task.limits ?? {}, resources)
+    validateLimits(agent, task.limits ?? {}, resources)
   );
 }
 
 /** Limits are compared in thousandths, as all amounts are. */
-function limitsComplaint(
-  agent: LaunchSite['agent'],
+function validateLimits(
+  agent: LaunchContext['agent'],
   given: NonNullable<mesos.TaskInfo['limits']>,
   requests: Resources,
 ): string | undefined {
@@ -66,7 +66,7 @@ function limitsComplaint(
 }
 
 /** Rule 12: a command or an executor, and what either implies. */
-function formComplaint(site: LaunchSite, task: mesos.TaskInfo): string | undefined {
+function validateCommandOrExecutor(context: LaunchContext, task: mesos.TaskInfo): string | undefined {
   const { executor } = task;
   if ((executor === undefined) === (task.command === undefined))
     return "a task needs either 'command' or 'executor', and not both";
@@ -78,22 +78,22 @@ function formComplaint(site: LaunchSite, task: mesos.TaskInfo): string | undefin
     return 'an executor cannot use shared resources';
   if (executor.container?.linux_info?.share_cgroups === true)
     return 'an executor cannot have share_cgroups set to true';
-  return executorComplaint(site, executor);
+  return validateLaunchExecutor(context, executor);
 }
 
 /** Rule 14: everything new fits in what the offers still hold; shared volumes count against all of the offers. */
-export function affordComplaint(
-  site: LaunchSite,
-  tasks: readonly PreparedTask[],
+export function validateFitsOffers(
+  context: LaunchContext,
+  tasks: readonly NormalizedTask[],
   executor: mesos.ExecutorInfo | undefined,
 ): string | undefined {
   const parts = tasks.map((task) => task.resources);
-  const isNew = executor !== undefined && !isRunning(site, executor.executor_id.value);
+  const isNew = executor !== undefined && !isExecutorRunning(context, executor.executor_id.value);
   if (isNew) parts.push(Resources.of(executor.resources ?? []));
   const needed = Resources.sum(parts);
-  if (site.remaining.contains(needed.nonShared()) && holdsShared(site.offered, parts)) return undefined;
+  if (context.remaining.contains(needed.nonShared()) && holdsShared(context.offered, parts)) return undefined;
   const users = isNew ? 'tasks and a new executor' : 'tasks';
-  return `the ${users} need ${needed.toString()} but the offers have ${site.remaining.toString()} left`;
+  return `the ${users} need ${needed.toString()} but the offers have ${context.remaining.toString()} left`;
 }
 
 function holdsShared(offered: Resources, parts: readonly Resources[]): boolean {

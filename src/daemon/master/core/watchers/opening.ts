@@ -7,14 +7,14 @@
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import { MAX_ITEMS_PER_EVENT } from '../limits.js';
 import type { FrameworkView, MasterView, TaskView } from '../model/view.js';
-import { agentPicture, frameworkPicture, offerPicture, taskPicture } from '../read/extension.js';
+import { toApiAgent, toApiFramework, toApiOffer, toApiTask } from '../read/extension.js';
 import type { Context } from '../step/context.js';
 import type { Watcher } from '../step/watchers.js';
-import { join, type Topic, tellEvent } from '../tell/broadcast.js';
-import { countsOf, tellRoles } from '../tell/usage.js';
+import { addToBatch, type Topic, publishEvent } from '../tell/broadcast.js';
+import { countsOf, publishRoles } from '../tell/usage.js';
 
 /** Schedules the next slice of the snapshot, unless the subscriber is backlogged. */
-export function continueOpening(context: Context, watcher: Watcher): void {
+export function continueSnapshot(context: Context, watcher: Watcher): void {
   if (watcher.opening !== undefined && !watcher.backlogged) context.jobs.add(slice(context, watcher));
 }
 
@@ -25,21 +25,21 @@ function* slice(context: Context, watcher: Watcher): Generator<void, void> {
     if (opening.next().done === true) return;
     yield;
   }
-  continueOpening(context, watcher);
+  continueSnapshot(context, watcher);
 }
 
 /** Generates a subscriber's snapshot, and calls `onEnd` after SNAPSHOT_END. */
-export function* openingFor(context: Context, watcher: Watcher, onEnd: () => void): Generator<void, void> {
+export function* generateSnapshot(context: Context, watcher: Watcher, onEnd: () => void): Generator<void, void> {
   const { audience, interests } = watcher;
   const { cluster } = audience;
   const topic = partsFor(watcher);
-  const add = (part: Part) => join(context, audience, topic, part);
+  const add = (part: Part) => addToBatch(context, audience, topic, part);
   yield* sums(context, watcher);
   if (interests.has('AGENTS')) yield* agents(cluster, (agent) => add({ agent }));
   if (interests.has('FRAMEWORKS')) yield* frameworks(cluster, (framework) => add({ framework }));
   if (interests.has('OFFERS')) yield* offers(cluster, (offer) => add({ offer }));
   if (interests.has('TASKS')) yield* tasks(cluster, (task) => add({ task }));
-  tellEvent(context, audience, watcher, { type: 'SNAPSHOT_END' });
+  publishEvent(context, audience, watcher, { type: 'SNAPSHOT_END' });
   onEnd();
 }
 
@@ -51,20 +51,20 @@ function* sums(context: Context, watcher: Watcher): Generator<void, void> {
   const { audience, interests } = watcher;
   const snapshot: api.Event_Snapshot = {};
   if (interests.has('ROLES')) {
-    tellRoles(context, audience);
+    publishRoles(context, audience);
     snapshot.roles = [...audience.toldRoles.values()];
   }
   if (interests.has('COUNTS')) snapshot.counts = countsOf(context, audience);
   if (snapshot.roles === undefined && snapshot.counts === undefined) return;
-  tellEvent(context, audience, watcher, { type: 'SNAPSHOT', snapshot });
+  publishEvent(context, audience, watcher, { type: 'SNAPSHOT', snapshot });
   yield;
 }
 
 function* agents(cluster: MasterView, add: (agent: api.Agent) => void): Generator<void, void> {
   const { agents: registered, recoveredAgents, unreachableAgents } = cluster;
-  for (const books of [registered, recoveredAgents, unreachableAgents])
-    for (const id of books.keys()) {
-      const agent = agentPicture(cluster, id);
+  for (const table of [registered, recoveredAgents, unreachableAgents])
+    for (const id of table.keys()) {
+      const agent = toApiAgent(cluster, id);
       if (agent !== undefined) add(agent);
       yield;
     }
@@ -72,14 +72,14 @@ function* agents(cluster: MasterView, add: (agent: api.Agent) => void): Generato
 
 function* frameworks(cluster: MasterView, add: (framework: api.Framework) => void): Generator<void, void> {
   for (const framework of allFrameworks(cluster)) {
-    add(frameworkPicture(cluster, framework));
+    add(toApiFramework(cluster, framework));
     yield;
   }
 }
 
 function* offers(cluster: MasterView, add: (offer: api.Offer) => void): Generator<void, void> {
   for (const offer of cluster.offers.values()) {
-    add(offerPicture(offer));
+    add(toApiOffer(offer));
     yield;
   }
 }
@@ -93,12 +93,12 @@ function* tasks(cluster: MasterView, add: (task: api.Task) => void): Generator<v
   for (const framework of allFrameworks(cluster)) {
     // Iterate over a copy, because the ring buffer can rotate between units.
     for (const task of [...framework.completedTasks]) {
-      if (isNewest(framework, task)) add(taskPicture(task));
+      if (isNewest(framework, task)) add(toApiTask(task));
       yield;
     }
-    for (const books of [framework.unreachableTasks, framework.tasks])
-      for (const task of books.values()) {
-        add(taskPicture(task));
+    for (const table of [framework.unreachableTasks, framework.tasks])
+      for (const task of table.values()) {
+        add(toApiTask(task));
         yield;
       }
   }

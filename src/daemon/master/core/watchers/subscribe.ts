@@ -8,13 +8,13 @@ import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import { WATCH_HEARTBEAT_MS } from '../limits.js';
 import type { MasterView } from '../model/view.js';
 import type { ConnectionId, MasterEvent } from '../protocol.js';
-import { seenCluster } from '../read/seen-cluster.js';
+import { filterCluster } from '../read/seen-cluster.js';
 import type { Context } from '../step/context.js';
-import { Audience, type Interest, WATCHED_KINDS, type Watcher } from '../step/watchers.js';
-import { closeEvent, tellEvent } from '../tell/broadcast.js';
-import { Eyes } from '../validation/eyes.js';
-import { sightOf } from '../validation/rights.js';
-import { continueOpening, openingFor } from './opening.js';
+import { SubscriberGroup, type WatchInterest, WATCHED_KINDS, type Watcher } from '../step/watchers.js';
+import { flushBatch, publishEvent } from '../tell/broadcast.js';
+import { ViewAuthorizer } from '../validation/eyes.js';
+import { visibilityKeyOf } from '../validation/rights.js';
+import { continueSnapshot, generateSnapshot } from './opening.js';
 
 const HEARTBEAT_S = WATCH_HEARTBEAT_MS / 1000;
 
@@ -23,9 +23,9 @@ type WatchEvent = Extract<MasterEvent, { kind: 'watch' }>;
 export function handleWatch(context: Context, event: WatchEvent, view: MasterView): void {
   const { requestId, connectionId, caller, subscribe, info } = event;
   context.outbox.acceptStream(requestId, connectionId);
-  makeRoom(context);
-  const audience = audienceOf(context, caller, view);
-  closeEvent(audience);
+  evictOldest(context);
+  const audience = groupOf(context, caller, view);
+  flushBatch(audience);
   const watcher: Watcher = {
     connectionId,
     audience,
@@ -39,16 +39,16 @@ export function handleWatch(context: Context, event: WatchEvent, view: MasterVie
   };
   context.watchers.add(watcher);
   watcher.begin();
-  awaitSilence(context, watcher);
+  scheduleHeartbeat(context, watcher);
 }
 
-function audienceOf(context: Context, caller: Caller, view: MasterView): Audience {
+function groupOf(context: Context, caller: Caller, view: MasterView): SubscriberGroup {
   const { approver, watchers } = context;
-  const sight = sightOf(approver, caller);
-  return watchers.audience(sight, () => {
-    if (sight === '') return new Audience(view, undefined);
-    const eyes = new Eyes(approver, caller, view);
-    return new Audience(seenCluster(view, eyes), eyes);
+  const visibilityKey = visibilityKeyOf(approver, caller);
+  return watchers.groupFor(visibilityKey, () => {
+    if (visibilityKey === '') return new SubscriberGroup(view, undefined);
+    const eyes = new ViewAuthorizer(approver, caller, view);
+    return new SubscriberGroup(filterCluster(view, eyes), eyes);
   });
 }
 
@@ -58,33 +58,33 @@ function audienceOf(context: Context, caller: Caller, view: MasterView): Audienc
  */
 function begin(context: Context, watcher: Watcher, info: api.Response_Info): void {
   const { audience } = watcher;
-  const isTold = watcher.opening !== undefined;
-  tellEvent(context, audience, watcher, { type: 'SUBSCRIBED', subscribed: subscribed(context, audience, info) });
-  watcher.opening = openingFor(context, watcher, () => endOpening(context, watcher));
+  const isInProgress = watcher.opening !== undefined;
+  publishEvent(context, audience, watcher, { type: 'SUBSCRIBED', subscribed: subscribed(context, audience, info) });
+  watcher.opening = generateSnapshot(context, watcher, () => finishSnapshot(context, watcher));
   // If a snapshot was in progress, its scheduled work continues with the new one.
-  if (!isTold) continueOpening(context, watcher);
+  if (!isInProgress) continueSnapshot(context, watcher);
 }
 
 /** Returns the requested kinds. A subscription to all kinds also includes the counts. */
-function interestsOf({ kinds = [] }: api.Call_Subscribe): ReadonlySet<Interest> {
+function interestsOf({ kinds = [] }: api.Call_Subscribe): ReadonlySet<WatchInterest> {
   const wanted = WATCHED_KINDS.filter((kind) => kinds.length === 0 || kinds.includes(kind));
-  return new Set<Interest>(wanted.length === WATCHED_KINDS.length ? [...wanted, 'COUNTS'] : wanted);
+  return new Set<WatchInterest>(wanted.length === WATCHED_KINDS.length ? [...wanted, 'COUNTS'] : wanted);
 }
 
-function makeRoom(context: Context): void {
+function evictOldest(context: Context): void {
   for (const oldest of context.watchers.all) {
     if (context.watchers.size < context.config.maxOperatorEventStreamSubscribers) return;
     endWatch(context, oldest);
   }
 }
 
-function subscribed({ state }: Context, { eyes }: Audience, info: api.Response_Info): api.Event_Subscribed {
+function subscribed({ state }: Context, { eyes }: SubscriberGroup, info: api.Response_Info): api.Event_Subscribed {
   // The totals for a restricted caller are unknown until the snapshot has been filtered.
   if (eyes !== undefined) return { info, heartbeat_interval_seconds: HEARTBEAT_S, partial: true, roles: eyes.boundTo };
   const { frameworks, completedFrameworks } = state;
   let tasks = 0;
-  for (const books of [frameworks, completedFrameworks])
-    for (const { tasks: live, unreachableTasks, completedTasks } of books.values())
+  for (const table of [frameworks, completedFrameworks])
+    for (const { tasks: live, unreachableTasks, completedTasks } of table.values())
       tasks += live.size + unreachableTasks.size + completedTasks.size;
   return {
     info,
@@ -96,7 +96,7 @@ function subscribed({ state }: Context, { eyes }: Audience, info: api.Response_I
   };
 }
 
-function endOpening(context: Context, watcher: Watcher): void {
+function finishSnapshot(context: Context, watcher: Watcher): void {
   watcher.opening = undefined;
   if (watcher.endsAfterOpening) endWatch(context, watcher);
 }
@@ -114,7 +114,7 @@ export function handleWatchClosed(context: Context, connectionId: ConnectionId):
 
 function forget(context: Context, watcher: Watcher): void {
   const { audience } = watcher;
-  closeEvent(audience);
+  flushBatch(audience);
   context.watchers.remove(watcher);
   watcher.opening = undefined;
   context.timers.cancel(watcher.heartbeat);
@@ -128,15 +128,15 @@ export function handleWatchBacklog(context: Context, connectionId: ConnectionId,
   const watcher = context.watchers.get(connectionId);
   if (watcher === undefined || watcher.backlogged === high) return;
   watcher.backlogged = high;
-  continueOpening(context, watcher);
+  continueSnapshot(context, watcher);
 }
 
 /** Sends a heartbeat after an idle interval. The timer is rescheduled only when it fires, not on every event. */
-function awaitSilence(context: Context, watcher: Watcher): void {
+function scheduleHeartbeat(context: Context, watcher: Watcher): void {
   const dueMs = watcher.lastEventMs + WATCH_HEARTBEAT_MS;
   watcher.heartbeat = context.timers.arm(dueMs, () => {
     if (watcher.lastEventMs + WATCH_HEARTBEAT_MS <= context.now.monotonicMs)
-      tellEvent(context, watcher.audience, watcher, { type: 'HEARTBEAT' });
-    awaitSilence(context, watcher);
+      publishEvent(context, watcher.audience, watcher, { type: 'HEARTBEAT' });
+    scheduleHeartbeat(context, watcher);
   });
 }

@@ -3,9 +3,9 @@ import { type ReactNode, useState } from 'react';
 import { isRejection } from '../../../../base/rejection.js';
 import { parseDuration } from '../../../../base/text/duration.js';
 import { formatCounted } from '../../../../base/text/format.js';
-import { ask } from '../../live/hooks.js';
-import { Question } from '../../parts/question.js';
-import type { Question as Asked } from '../../protocol.js';
+import { sendRequest } from '../../live/hooks.js';
+import { ConfirmDialog } from '../../parts/question.js';
+import type { BrowserRequest as Asked } from '../../protocol.js';
 
 interface AgentActionsProps {
   readonly id: string;
@@ -35,26 +35,26 @@ const NAMES: Readonly<Record<Change, string>> = {
 };
 
 export function AgentActions(agent: AgentActionsProps) {
-  const [asked, setAsked] = useState<Change>();
-  const onClose = () => setAsked(undefined);
+  const [openDialog, setOpenDialog] = useState<Change>();
+  const onClose = () => setOpenDialog(undefined);
   return (
     <>
       {changesFor(agent.state).map((change) => (
-        <button key={change} type="button" className="btn" onClick={() => setAsked(change)}>
+        <button key={change} type="button" className="btn" onClick={() => setOpenDialog(change)}>
           {NAMES[change]}
         </button>
       ))}
-      {asked === 'drain' && <DrainQuestion {...agent} onClose={onClose} />}
-      {asked !== undefined && asked !== 'drain' && <ChangeQuestion {...agent} change={asked} onClose={onClose} />}
+      {openDialog === 'drain' && <DrainDialog {...agent} onClose={onClose} />}
+      {openDialog !== undefined && openDialog !== 'drain' && <ChangeDialog {...agent} change={openDialog} onClose={onClose} />}
     </>
   );
 }
 
-interface QuestionProps extends AgentActionsProps {
+interface DialogProps extends AgentActionsProps {
   readonly onClose: () => void;
 }
 
-function DrainQuestion({ id, name, tasks, cluster, onClose }: QuestionProps) {
+function DrainDialog({ id, name, tasks, cluster, onClose }: DialogProps) {
   const [grace, setGrace] = useState('');
   const drain = async () => {
     const ms = grace.trim() === '' ? undefined : parseDuration(grace);
@@ -65,14 +65,14 @@ function DrainQuestion({ id, name, tasks, cluster, onClose }: QuestionProps) {
     return tasks === 0 ? `${name} drains: it runs nothing` : `${name} drains: ${formatCounted(tasks, 'task')} left`;
   };
   return (
-    <Question
+    <ConfirmDialog
       takes="machines"
       title={`Drain ${name} on ${cluster}?`}
       action={`Drain ${name}`}
       onYes={drain}
       onClose={onClose}
     >
-      <p>It gets no new work. {fateOf(tasks)} Their frameworks may start new ones elsewhere.</p>
+      <p>It gets no new work. {killedTasksText(tasks)} Their frameworks may start new ones elsewhere.</p>
       <label>
         Most time that a task gets to end
         <input
@@ -82,11 +82,11 @@ function DrainQuestion({ id, name, tasks, cluster, onClose }: QuestionProps) {
           autoComplete="off"
         />
       </label>
-    </Question>
+    </ConfirmDialog>
   );
 }
 
-function fateOf(tasks: number): string {
+function killedTasksText(tasks: number): string {
   if (tasks === 0) return 'Nothing runs there now.';
   return `${formatCounted(tasks, 'task')} ${tasks === 1 ? 'is' : 'are'} killed.`;
 }
@@ -99,18 +99,18 @@ interface Wording {
   readonly call: Extract<Asked, { readonly ask: 'mesos' }>['call'];
 }
 
-function ChangeQuestion({
+function ChangeDialog({
   change: kind,
   onClose,
   ...agent
-}: QuestionProps & { readonly change: Exclude<Change, 'drain'> }) {
+}: DialogProps & { readonly change: Exclude<Change, 'drain'> }) {
   const { title, action, about, done, call } = wordingOf(kind, agent);
   const onYes = async () => {
     await change(call);
     return done;
   };
   return (
-    <Question
+    <ConfirmDialog
       takes="machines"
       title={title}
       action={action}
@@ -120,7 +120,7 @@ function ChangeQuestion({
       onClose={onClose}
     >
       <p>{about}</p>
-    </Question>
+    </ConfirmDialog>
   );
 }
 
@@ -147,7 +147,7 @@ function wordingOf(kind: Exclude<Change, 'drain'>, { id, name, tasks, cluster }:
       return {
         title: `Mark ${name} on ${cluster} gone?`,
         action: 'Mark it gone for ever',
-        about: `${fateOf(tasks)} The agent never comes back, and its volumes are lost to the cluster.`,
+        about: `${killedTasksText(tasks)} The agent never comes back, and its volumes are lost to the cluster.`,
         done: `marked ${name} gone, with ${formatCounted(tasks, 'task')}`,
         call: { type: 'MARK_AGENT_GONE', mark_agent_gone: { agent_id } },
       };
@@ -155,5 +155,5 @@ function wordingOf(kind: Exclude<Change, 'drain'>, { id, name, tasks, cluster }:
 }
 
 async function change(call: Wording['call']): Promise<void> {
-  await ask({ ask: 'mesos', call });
+  await sendRequest({ ask: 'mesos', call });
 }

@@ -1,7 +1,7 @@
 /** Panel with each role's allocated, offered and reserved resources on an agent. */
 import { formatScalar, formatSize } from '../../../../base/text/format.js';
 import { Panel } from '../../parts/panel.js';
-import { ThingLink } from '../../parts/thing-link.js';
+import { EntityLink } from '../../parts/thing-link.js';
 import type { Amounts } from '../../protocol.js';
 import type { GridColumn } from '../../table/columns.js';
 import { Grid } from '../../table/grid.js';
@@ -19,18 +19,18 @@ const COLUMNS: readonly GridColumn<RoleAmounts>[] = [
     place: 'a',
     style: 'name',
     cell: ({ role }) => (
-      <ThingLink table="roles" id={role}>
+      <EntityLink table="roles" id={role}>
         {role}
-      </ThingLink>
+      </EntityLink>
     ),
   },
-  { heading: 'Allocated', place: 'b', style: 'num', cell: ({ allocated }) => words(allocated) },
-  { heading: 'Offered', place: 'c', style: 'num', label: 'offered', cell: ({ offered }) => words(offered) },
-  { heading: 'Reserved', place: 'd', style: 'num', label: 'reserved', cell: ({ reserved }) => words(reserved) },
+  { heading: 'Allocated', place: 'b', style: 'num', cell: ({ allocated }) => formatCpusAndMem(allocated) },
+  { heading: 'Offered', place: 'c', style: 'num', label: 'offered', cell: ({ offered }) => formatCpusAndMem(offered) },
+  { heading: 'Reserved', place: 'd', style: 'num', label: 'reserved', cell: ({ reserved }) => formatCpusAndMem(reserved) },
 ];
 
 /** Formats CPUs and memory as `2 / 8G`. */
-function words({ cpus, mem_mb }: Amounts): string {
+function formatCpusAndMem({ cpus, mem_mb }: Amounts): string {
   return cpus <= 0 && mem_mb <= 0 ? '' : `${formatScalar(cpus)} / ${formatSize(mem_mb)}`;
 }
 

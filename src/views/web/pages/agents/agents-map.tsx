@@ -2,43 +2,43 @@
 import './agents-map.css';
 import { useState } from 'react';
 import { formatCount } from '../../../../base/text/format.js';
-import { usePart } from '../../live/hooks.js';
+import { useSubscription } from '../../live/hooks.js';
 import { AgentMap } from '../../parts/agent-map.js';
-import { PartOf } from '../../parts/amount.js';
-import { Band } from '../../parts/band.js';
-import { OneOf } from '../../parts/one-of.js';
-import { Facts, Panel } from '../../parts/panel.js';
+import { CountOfTotal } from '../../parts/amount.js';
+import { CapacityBar } from '../../parts/band.js';
+import { SegmentedControl } from '../../parts/one-of.js';
+import { PropertyList, Panel } from '../../parts/panel.js';
 import { Loading } from '../../parts/say.js';
-import { Glyph, Mark, stateWord } from '../../parts/state.js';
-import { ThingLink } from '../../parts/thing-link.js';
-import type { MapGroup, MapPart } from '../../protocol.js';
-import { useQuery } from '../../shell/router.js';
+import { Glyph, StatusLabel, formatStateLabel } from '../../parts/state.js';
+import { EntityLink } from '../../parts/thing-link.js';
+import type { MapGroup, AgentMapPayload } from '../../protocol.js';
+import { useQueryParam } from '../../shell/router.js';
 import { cellText, type GridColumn } from '../../table/columns.js';
 import { Grid } from '../../table/grid.js';
 
 export function AgentsMap() {
-  const [chosen, setChosen] = useQuery('by');
-  const map = usePart({ part: 'map', by: chosen || undefined });
+  const [chosen, setChosen] = useQueryParam('by');
+  const map = useSubscription({ part: 'map', by: chosen || undefined });
   const [pointed, setPointed] = useState('');
   if (map === undefined) return <Loading lines={12} />;
   return (
     <>
       {map.attributes.length > 1 && (
         <div className="filters">
-          <OneOf label="Together by" names={map.attributes} chosen={map.by} onChoose={setChosen} />
+          <SegmentedControl label="Together by" names={map.attributes} chosen={map.by} onChoose={setChosen} />
         </div>
       )}
       <AgentMap agents={map.rows} isBig onPoint={setPointed} />
       <MapLegend map={map} />
       <div className="cols">
-        <Pointed id={pointed} />
+        <HoveredAgent id={pointed} />
         <Groups groups={map.groups} by={map.by} />
       </div>
     </>
   );
 }
 
-function MapLegend({ map }: { readonly map: MapPart }) {
+function MapLegend({ map }: { readonly map: AgentMapPayload }) {
   const hidden = map.total - map.rows.length;
   return (
     <ul className="legend map-legend">
@@ -54,9 +54,9 @@ function MapLegend({ map }: { readonly map: MapPart }) {
   );
 }
 
-function Pointed({ id }: { readonly id: string }) {
-  const thing = usePart(id === '' ? undefined : { part: 'thing', table: 'agents', key: id });
-  const row = thing?.row;
+function HoveredAgent({ id }: { readonly id: string }) {
+  const entity = useSubscription(id === '' ? undefined : { part: 'thing', table: 'agents', key: id });
+  const row = entity?.row;
   if (row == null)
     return (
       <Panel title="One agent" wide={5}>
@@ -65,13 +65,13 @@ function Pointed({ id }: { readonly id: string }) {
     );
   return (
     <Panel title={String(row.cells.host)} wide={5}>
-      <Facts
+      <PropertyList
         facts={[
           [
             'State',
-            <Mark key="state" severity={row.severity}>
-              {stateWord(String(row.cells.state))}
-            </Mark>,
+            <StatusLabel key="state" severity={row.severity}>
+              {formatStateLabel(String(row.cells.state))}
+            </StatusLabel>,
           ],
           ['Tasks', cellText(row, 'tasks')],
           ['CPU allocated', cellText(row, 'cpu')],
@@ -79,9 +79,9 @@ function Pointed({ id }: { readonly id: string }) {
           ['Attributes', String(cellText(row, 'attributes')).replaceAll(',', ', ')],
           [
             'Id',
-            <ThingLink key="id" table="agents" id={row.key} className="id">
+            <EntityLink key="id" table="agents" id={row.key} className="id">
               {cellText(row, 'agent')}
-            </ThingLink>,
+            </EntityLink>,
           ],
         ]}
       />
@@ -99,7 +99,7 @@ function Groups({ groups, by }: { readonly groups: readonly MapGroup[]; readonly
       place: 'c',
       style: 'num',
       label: 'cpu',
-      cell: ({ total, allocated }) => <PartOf part={allocated} whole={total} />,
+      cell: ({ total, allocated }) => <CountOfTotal part={allocated} whole={total} />,
     },
     {
       heading: 'Chart',
@@ -107,7 +107,7 @@ function Groups({ groups, by }: { readonly groups: readonly MapGroup[]; readonly
       place: 'e',
       style: 'half',
       cell: ({ total, allocated, offered }) => (
-        <Band size="thin" total={total} allocated={allocated} offered={offered} />
+        <CapacityBar size="thin" total={total} allocated={allocated} offered={offered} />
       ),
     },
   ];

@@ -1,37 +1,37 @@
 /** Buttons and confirmation dialogs for app changes. The page's subscription shows their progress. */
 import { type ComponentProps, useState } from 'react';
-import { appChangeOutcome, appChangeWords, MOST_INSTANCES } from '../../../facts/change-words.js';
+import { appChangeOutcome, appChangePrompt, MAX_APP_INSTANCES } from '../../../facts/change-words.js';
 import type { AppChange, AppRow, AppVersion, RolloutStep } from '../../../facts/service-rows.js';
-import type { AppPart } from '../../apps-protocol.js';
-import { ask } from '../../live/hooks.js';
-import { AskingButton, QuestionButton } from '../../parts/asking-button.js';
-import { Question } from '../../parts/question.js';
+import type { AppPayload } from '../../apps-protocol.js';
+import { sendRequest } from '../../live/hooks.js';
+import { ConfirmButton, DialogButton } from '../../parts/asking-button.js';
+import { ConfirmDialog } from '../../parts/question.js';
 
 interface AppProps {
   readonly row: AppRow;
-  readonly part: AppPart;
+  readonly part: AppPayload;
   readonly cluster: string;
 }
 
 async function change(app: string, wanted: AppChange): Promise<string> {
-  await ask({ ask: 'changeApp', app, change: wanted });
+  await sendRequest({ ask: 'changeApp', app, change: wanted });
   return appChangeOutcome(app, wanted);
 }
 
 export function AppActions({ row, part, cluster }: AppProps) {
   const { key, state, wanted } = row;
   if (state === 'deleting') return null;
-  const restart = appChangeWords(row, { action: 'restart', force: false });
-  const deletion = appChangeWords(row, { action: 'delete' });
+  const restart = appChangePrompt(row, { action: 'restart', force: false });
+  const deletion = appChangePrompt(row, { action: 'delete' });
   return (
     <>
-      <QuestionButton name="Scale…">
-        {(onClose) => <ScaleQuestion row={row} isLocked={part.isLocked} cluster={cluster} onClose={onClose} />}
-      </QuestionButton>
+      <DialogButton name="Scale…">
+        {(onClose) => <ScaleDialog row={row} isLocked={part.isLocked} cluster={cluster} onClose={onClose} />}
+      </DialogButton>
       {wanted > 0 && (
-        <QuestionButton name="Restart…">
+        <DialogButton name="Restart…">
           {(onClose) => (
-            <ForcibleQuestion
+            <ForceConfirmDialog
               title={`${restart.what} on ${cluster}?`}
               action="Restart it"
               isLocked={part.isLocked}
@@ -39,11 +39,11 @@ export function AppActions({ row, part, cluster }: AppProps) {
               onClose={onClose}
             >
               <p>{restart.about}</p>
-            </ForcibleQuestion>
+            </ForceConfirmDialog>
           )}
-        </QuestionButton>
+        </DialogButton>
       )}
-      <AskingButton
+      <ConfirmButton
         name="Delete…"
         title={`${deletion.what} on ${cluster}?`}
         typed={key.slice(1)}
@@ -51,21 +51,21 @@ export function AppActions({ row, part, cluster }: AppProps) {
         onYes={() => change(key, { action: 'delete' })}
       >
         <p>{deletion.about}</p>
-      </AskingButton>
+      </ConfirmButton>
     </>
   );
 }
 
-interface ForcibleQuestionProps extends Omit<ComponentProps<typeof Question>, 'onYes'> {
+interface ForceConfirmDialogProps extends Omit<ComponentProps<typeof ConfirmDialog>, 'onYes'> {
   /** Whether a deployment is in progress. If so, this change is rejected unless it is forced. */
   readonly isLocked: boolean;
   readonly onYes: (force: boolean) => Promise<string>;
 }
 
-function ForcibleQuestion({ isLocked, onYes, children, ...question }: ForcibleQuestionProps) {
+function ForceConfirmDialog({ isLocked, onYes, children, ...dialogProps }: ForceConfirmDialogProps) {
   const [isForced, setForced] = useState(false);
   return (
-    <Question {...question} onYes={() => onYes(isForced)}>
+    <ConfirmDialog {...dialogProps} onYes={() => onYes(isForced)}>
       <div className="fields">
         {children}
         {isLocked && (
@@ -75,22 +75,22 @@ function ForcibleQuestion({ isLocked, onYes, children, ...question }: ForcibleQu
           </label>
         )}
       </div>
-    </Question>
+    </ConfirmDialog>
   );
 }
 
-interface ScaleQuestionProps {
+interface ScaleDialogProps {
   readonly row: AppRow;
   readonly isLocked: boolean;
   readonly cluster: string;
   readonly onClose: () => void;
 }
 
-function ScaleQuestion({ row: { key, wanted }, isLocked, cluster, onClose }: ScaleQuestionProps) {
+function ScaleDialog({ row: { key, wanted }, isLocked, cluster, onClose }: ScaleDialogProps) {
   const [text, setText] = useState(String(wanted));
   const instances = Number(text);
   return (
-    <ForcibleQuestion
+    <ForceConfirmDialog
       title={`Scale ${key} on ${cluster}?`}
       action={text !== '' && instances === 0 ? 'Suspend it' : 'Scale it'}
       isHarmless={instances >= wanted}
@@ -104,12 +104,12 @@ function ScaleQuestion({ row: { key, wanted }, isLocked, cluster, onClose }: Sca
           type="number"
           required
           min={0}
-          max={MOST_INSTANCES}
+          max={MAX_APP_INSTANCES}
           value={text}
           onChange={(event) => setText(event.target.value)}
         />
       </label>
-    </ForcibleQuestion>
+    </ForceConfirmDialog>
   );
 }
 
@@ -120,11 +120,11 @@ interface RollBackProps extends AppProps {
 export function RollBack({ row, part, cluster, version: { version } }: RollBackProps) {
   const from = part.versions[0]?.version ?? '';
   const back = { action: 'rollback', version, from } as const;
-  const { about, what } = appChangeWords(row, { ...back, force: false });
+  const { about, what } = appChangePrompt(row, { ...back, force: false });
   return (
-    <QuestionButton name="Bring back…">
+    <DialogButton name="Bring back…">
       {(onClose) => (
-        <ForcibleQuestion
+        <ForceConfirmDialog
           title={`${what} on ${cluster}?`}
           action="Bring it back"
           isLocked={part.isLocked}
@@ -132,18 +132,18 @@ export function RollBack({ row, part, cluster, version: { version } }: RollBackP
           onClose={onClose}
         >
           <p>{about}</p>
-        </ForcibleQuestion>
+        </ForceConfirmDialog>
       )}
-    </QuestionButton>
+    </DialogButton>
   );
 }
 
 /** Buttons that promote, pause, resume or abort a rollout. */
 export function RolloutSteps({ row, steps }: { readonly row: AppRow; readonly steps: readonly RolloutStep[] }) {
   return steps.map((step) => {
-    const { about, name, what } = appChangeWords(row, { action: step });
+    const { about, name, what } = appChangePrompt(row, { action: step });
     return (
-      <AskingButton
+      <ConfirmButton
         key={step}
         name={`${name}…`}
         title={`${what}?`}
@@ -152,7 +152,7 @@ export function RolloutSteps({ row, steps }: { readonly row: AppRow; readonly st
         onYes={() => change(row.key, { action: step })}
       >
         <p>{about}</p>
-      </AskingButton>
+      </ConfirmButton>
     );
   });
 }

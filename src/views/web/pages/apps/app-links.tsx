@@ -1,15 +1,15 @@
 /** Links to apps, jobs and the tasks of their instances. */
 import type { ReactNode } from 'react';
-import { pathOfThing } from '../../parts/thing-link.js';
-import { Link, thingPath } from '../../shell/router.js';
+import { entityPath } from '../../parts/thing-link.js';
+import { Link, detailPath } from '../../shell/router.js';
 
 /** Links to an app's page. The URL omits the leading slash of `id` (`/shop/web`). */
 export function AppLink({ id }: { readonly id: string }) {
-  return <Link to={thingPath('apps', id.slice(1))}>{id}</Link>;
+  return <Link to={detailPath('apps', id.slice(1))}>{id}</Link>;
 }
 
 export function JobLink({ id }: { readonly id: string }) {
-  return <Link to={thingPath('jobs', id)}>{id}</Link>;
+  return <Link to={detailPath('jobs', id)}>{id}</Link>;
 }
 
 /** Links to the task with row key `task`. Renders plain text if the key is empty. */
@@ -17,16 +17,16 @@ export function TaskLink({ task, children }: { readonly task: string; readonly c
   return task === '' ? (
     <span className="id">{children}</span>
   ) : (
-    <Link className="id" to={pathOfThing('tasks', task)}>
+    <Link className="id" to={entityPath('tasks', task)}>
       {children}
     </Link>
   );
 }
 
 /** Links to a task's log and, if it is running, to its terminal. */
-export function TaskDoors({ task, isLive }: { readonly task: string; readonly isLive: boolean }) {
+export function TaskLogAndShellLinks({ task, isLive }: { readonly task: string; readonly isLive: boolean }) {
   if (task === '') return null;
-  const path = pathOfThing('tasks', task);
+  const path = entityPath('tasks', task);
   return (
     <>
       <Link to={path}>Log</Link>

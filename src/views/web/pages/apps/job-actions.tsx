@@ -1,8 +1,8 @@
 /** Buttons and confirmation dialogs for actions on a job and its runs. */
-import { jobChangeWords } from '../../../facts/change-words.js';
+import { jobChangePrompt } from '../../../facts/change-words.js';
 import type { JobChange, JobRow, RunRow } from '../../../facts/service-rows.js';
-import { ask } from '../../live/hooks.js';
-import { AskingButton } from '../../parts/asking-button.js';
+import { sendRequest } from '../../live/hooks.js';
+import { ConfirmButton } from '../../parts/asking-button.js';
 
 /** Label of the confirm button for each action. */
 const YES: Readonly<Record<JobChange['action'], string>> = {
@@ -24,9 +24,9 @@ interface ChangeProps {
 /** Button for one job action. It is keyed by action, so that an open Suspend dialog never turns into Resume. */
 function Change({ job, change, cluster }: ChangeProps) {
   const { action } = change;
-  const { about, name, outcome, what } = jobChangeWords(job, change);
+  const { about, name, outcome, what } = jobChangePrompt(job, change);
   return (
-    <AskingButton
+    <ConfirmButton
       key={action}
       name={`${name}…`}
       title={`${what} on ${cluster}?`}
@@ -34,12 +34,12 @@ function Change({ job, change, cluster }: ChangeProps) {
       action={YES[action]}
       isHarmless={HARMLESS.has(action)}
       onYes={async () => {
-        await ask({ ask: 'changeJob', job, change });
+        await sendRequest({ ask: 'changeJob', job, change });
         return outcome;
       }}
     >
       <p>{about}</p>
-    </AskingButton>
+    </ConfirmButton>
   );
 }
 

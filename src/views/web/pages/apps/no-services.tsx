@@ -1,15 +1,15 @@
 /** Placeholders for app and job pages when the services scheduler is absent or unreachable. */
-import { NO_SERVICES, START_SERVICES } from '../../../facts/app-words.js';
-import { Loading, Say } from '../../parts/say.js';
+import { NO_SERVICES_MESSAGE, START_SERVICES_COMMAND } from '../../../facts/app-words.js';
+import { Loading, EmptyState } from '../../parts/say.js';
 import { Page } from '../../shell/page.js';
 
-interface Told {
+interface ServicesStatus {
   readonly services: 'here' | 'none';
   readonly error: string;
 }
 
 interface NoServicesProps {
-  readonly part: Told | undefined;
+  readonly part: ServicesStatus | undefined;
   readonly title: string;
   readonly command: string;
 }
@@ -21,21 +21,21 @@ export function NoServices({ part, title, command }: NoServicesProps) {
     <Page title={title} command={command}>
       {part.services === 'none' ? (
         <p>
-          {NO_SERVICES} <code className="copy">{START_SERVICES}</code>
+          {NO_SERVICES_MESSAGE} <code className="copy">{START_SERVICES_COMMAND}</code>
         </p>
       ) : (
-        <NotAsked error={part.error} />
+        <ServicesErrorBanner error={part.error} />
       )}
     </Page>
   );
 }
 
 /** Error banner for a failed scheduler request. Previously loaded data stays visible below it. */
-export function NotAsked({ error }: { readonly error: string }) {
+export function ServicesErrorBanner({ error }: { readonly error: string }) {
   if (error === '') return null;
   return (
-    <Say title="The services could not be asked" severity="unknown">
+    <EmptyState title="The services could not be asked" severity="unknown">
       {error}
-    </Say>
+    </EmptyState>
   );
 }

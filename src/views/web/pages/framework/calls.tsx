@@ -1,19 +1,19 @@
 /** Panel with a framework's recent scheduler calls and their outcomes, newest first. */
 import { formatCount, formatCounted, shortId } from '../../../../base/text/format.js';
 import type { Response_SchedulerCall } from '../../../../wire/gen/mesoctl-api.js';
-import { callReasons, callSubjectText } from '../../../facts/call-text.js';
+import { callRejectionReasons, callSubjectText } from '../../../facts/call-text.js';
 import { Age } from '../../live/age.js';
-import { useAnswer } from '../../live/hooks.js';
-import { useTurns } from '../../live/use-turns.js';
+import { useRequest } from '../../live/hooks.js';
+import { usePeriodicRefresh } from '../../live/use-turns.js';
 import { Panel } from '../../parts/panel.js';
-import { Mark, stateWord } from '../../parts/state.js';
+import { StatusLabel, formatStateLabel } from '../../parts/state.js';
 import type { GridColumn } from '../../table/columns.js';
 import { Grid } from '../../table/grid.js';
 
-const MOST = 15;
+const MAX_CALLS = 15;
 
 const COLUMNS: readonly GridColumn<Response_SchedulerCall>[] = [
-  { heading: 'Call', place: 'a', cell: ({ type }) => stateWord(type) },
+  { heading: 'Call', place: 'a', cell: ({ type }) => formatStateLabel(type) },
   {
     heading: 'Times',
     place: 'x',
@@ -24,22 +24,22 @@ const COLUMNS: readonly GridColumn<Response_SchedulerCall>[] = [
   {
     heading: 'Outcome',
     place: 'b',
-    cell: ({ outcome }) => <Mark severity={outcome === 'DONE' ? 'normal' : 'bad'}>{stateWord(outcome)}</Mark>,
+    cell: ({ outcome }) => <StatusLabel severity={outcome === 'DONE' ? 'normal' : 'bad'}>{formatStateLabel(outcome)}</StatusLabel>,
   },
   { heading: 'Ago', place: 'd', style: 'num', cell: ({ time }) => <Age at={time} /> },
 ];
 
 function subjectOf(call: Response_SchedulerCall) {
-  return [callSubjectText(call, shortId), ...callReasons(call)].filter((text) => text !== '').join('. ');
+  return [callSubjectText(call, shortId), ...callRejectionReasons(call)].filter((text) => text !== '').join('. ');
 }
 
-export function Calls({ frameworkId }: { readonly frameworkId: string }) {
-  const { turn, reader } = useTurns();
+export function SchedulerCallsPanel({ frameworkId }: { readonly frameworkId: string }) {
+  const { turn, reader } = usePeriodicRefresh();
   const framework_calls = { framework_id: { value: frameworkId } };
-  const answer = useAnswer({ ask: 'mesoctl', call: { type: 'FRAMEWORK_CALLS', framework_calls } }, turn);
-  const known = answer.state === 'answered' ? answer.value.framework_calls : undefined;
+  const response = useRequest({ ask: 'mesoctl', call: { type: 'FRAMEWORK_CALLS', framework_calls } }, turn);
+  const known = response.state === 'answered' ? response.value.framework_calls : undefined;
   if (known === undefined) return null;
-  const newest = (known.calls ?? []).slice(-MOST).reverse();
+  const newest = (known.calls ?? []).slice(-MAX_CALLS).reverse();
   const total = formatCounted(Number(known.total), 'call');
   return (
     <Panel title="What it called" about={newest.length === 0 ? 'nothing yet' : `the newest of ${total}`}>

@@ -1,17 +1,17 @@
 /** Panels with a framework's properties and its offer accept and decline rates. */
 import { formatAge, formatCount, formatCounted, formatPercent, formatTime } from '../../../../base/text/format.js';
-import { amountsInWords } from '../../../facts/amounts.js';
+import { formatAmountList } from '../../../facts/amounts.js';
 import { Age } from '../../live/age.js';
-import { Band } from '../../parts/band.js';
-import { secondsOf } from '../../parts/fact-time.js';
-import { Facts, Panel } from '../../parts/panel.js';
-import { stateWord } from '../../parts/state.js';
-import { ThingLink } from '../../parts/thing-link.js';
+import { CapacityBar } from '../../parts/band.js';
+import { parseUnixSeconds } from '../../parts/fact-time.js';
+import { PropertyList, Panel } from '../../parts/panel.js';
+import { formatStateLabel } from '../../parts/state.js';
+import { EntityLink } from '../../parts/thing-link.js';
 import type { Amounts } from '../../protocol.js';
 import { Link, pathTo } from '../../shell/router.js';
 
 /** A framework's fields, in the format of `mesoctl framework show --json`. */
-export interface FrameworkFacts {
+export interface FrameworkRecord {
   readonly id: string;
   readonly state: string;
   readonly since: string | null;
@@ -35,14 +35,14 @@ export interface FrameworkFacts {
   readonly tasks_failed: number;
 }
 
-export function FrameworkFactList({ facts, name }: { readonly facts: FrameworkFacts; readonly name: string }) {
+export function FrameworkProperties({ facts, name }: { readonly facts: FrameworkRecord; readonly name: string }) {
   const { id, state, roles, suppressed_roles, user, principal, hostname, webui_url, registered_at } = facts;
   const { allocated, dominant_share, tasks, tasks_failed, offers, oldest_offer_at, failover_timeout_seconds } = facts;
   return (
     <Panel title="Facts">
-      <Facts
+      <PropertyList
         facts={[
-          ['State', stateWord(state)],
+          ['State', formatStateLabel(state)],
           ['Id', <code key="id">{id}</code>],
           ['Roles', <Roles key="roles" names={roles} />],
           ['No offers for', suppressed_roles.join(', ')],
@@ -53,13 +53,13 @@ export function FrameworkFactList({ facts, name }: { readonly facts: FrameworkFa
             </Link>,
           ],
           ['Failed', tasks_failed > 0 && `${formatCounted(tasks_failed, 'task')} since it registered`],
-          ['Allocated', amountsInWords(allocated)],
+          ['Allocated', formatAmountList(allocated)],
           ['Share', `${formatPercent(dominant_share)} of the cluster`],
           [
             'Offers held',
             offers > 0 && (
               <>
-                {formatCount(offers)}, the oldest for <Age at={secondsOf(oldest_offer_at)} />
+                {formatCount(offers)}, the oldest for <Age at={parseUnixSeconds(oldest_offer_at)} />
               </>
             ),
           ],
@@ -67,8 +67,8 @@ export function FrameworkFactList({ facts, name }: { readonly facts: FrameworkFa
           ['User', user],
           ['Principal', principal],
           ['Host', hostname],
-          ['Own pages', webui_url !== null && <OwnPages url={webui_url} />],
-          ['Registered', formatTime(secondsOf(registered_at))],
+          ['Own pages', webui_url !== null && <WebUiLink url={webui_url} />],
+          ['Registered', formatTime(parseUnixSeconds(registered_at))],
         ]}
       />
     </Panel>
@@ -79,15 +79,15 @@ function Roles({ names }: { readonly names: readonly string[] }) {
   return names.map((name, index) => (
     <span key={name}>
       {index > 0 && ', '}
-      <ThingLink table="roles" id={name}>
+      <EntityLink table="roles" id={name}>
         {name}
-      </ThingLink>
+      </EntityLink>
     </span>
   ));
 }
 
 /** Renders a framework's web UI address. The value is untrusted, so only http and https URLs become links. */
-function OwnPages({ url }: { readonly url: string }) {
+function WebUiLink({ url }: { readonly url: string }) {
   if (!/^https?:\/\//i.test(url)) return url;
   return (
     <a href={url} rel="noreferrer">
@@ -96,7 +96,7 @@ function OwnPages({ url }: { readonly url: string }) {
   );
 }
 
-export function OfferAnswers({ facts }: { readonly facts: FrameworkFacts }) {
+export function OfferResponsesPanel({ facts }: { readonly facts: FrameworkRecord }) {
   const { offers_sent, offers_accepted, offers_declined } = facts;
   if (offers_sent === 0) return null;
   return (
@@ -115,7 +115,7 @@ function Part({ name, count, total }: { readonly name: string; readonly count: n
     <div>
       <span>{name}</span>
       <span>{percent}</span>
-      <Band size="thin" total={total} allocated={count} label={`${percent} ${name.toLowerCase()}`} />
+      <CapacityBar size="thin" total={total} allocated={count} label={`${percent} ${name.toLowerCase()}`} />
     </div>
   );
 }

@@ -6,13 +6,13 @@ export function frameworkName({ key, facts }: TableRow): string {
   return typeof facts.name === 'string' && facts.name !== '' ? facts.name : key;
 }
 
-const STANDINGS: Readonly<Record<string, string>> = {
+const STATUS_PHRASES: Readonly<Record<string, string>> = {
   disconnected: 'is not connected',
   'not back': 'is not back yet',
   'reads slowly': 'reads its events too slowly',
   removing: 'is being removed',
 };
 
-export function standingOf({ note }: TableRow): string {
-  return STANDINGS[note] ?? note;
+export function frameworkStatusPhrase({ note }: TableRow): string {
+  return STATUS_PHRASES[note] ?? note;
 }

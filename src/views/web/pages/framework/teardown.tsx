@@ -1,7 +1,7 @@
 /** Button and confirmation dialog that tear down a framework and kill its tasks. */
 import { formatCounted } from '../../../../base/text/format.js';
-import { ask } from '../../live/hooks.js';
-import { AskingButton } from '../../parts/asking-button.js';
+import { sendRequest } from '../../live/hooks.js';
+import { ConfirmButton } from '../../parts/asking-button.js';
 
 interface TeardownProps {
   readonly id: string;
@@ -11,20 +11,20 @@ interface TeardownProps {
   readonly cluster: string;
 }
 
-export function Teardown({ id, name, tasks, cluster }: TeardownProps) {
+export function TeardownButton({ id, name, tasks, cluster }: TeardownProps) {
   const what = formatCounted(tasks, 'task');
   const tearDown = async () => {
-    await ask({ ask: 'mesos', call: { type: 'TEARDOWN', teardown: { framework_id: { value: id } } } });
+    await sendRequest({ ask: 'mesos', call: { type: 'TEARDOWN', teardown: { framework_id: { value: id } } } });
     return `tore down ${name}; ${what} ${tasks === 1 ? 'ends' : 'end'} with it`;
   };
   return (
-    <AskingButton
+    <ConfirmButton
       name="Tear down…"
       title={`Tear down ${name} and kill ${what} on ${cluster}?`}
       action={`Tear down ${name}`}
       onYes={tearDown}
     >
       <p>It cannot come back under its id, and nobody starts its tasks again.</p>
-    </AskingButton>
+    </ConfirmButton>
   );
 }

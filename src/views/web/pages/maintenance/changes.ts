@@ -2,31 +2,31 @@
 import type { Schedule } from '../../../../wire/gen/maintenance.js';
 import type { MachineID } from '../../../../wire/gen/mesos.js';
 import { withoutMachines, withWindow } from '../../../facts/maintenance-schedule.js';
-import { ask } from '../../live/hooks.js';
-import { Refused } from '../../live/link.js';
+import { sendRequest } from '../../live/hooks.js';
+import { RequestError } from '../../live/link.js';
 import type { Machine } from './words.js';
 
 function idOf({ hostname, ip }: Machine): MachineID {
   return { hostname: hostname || undefined, ip: ip || undefined };
 }
 
-export async function takeDown(machines: readonly Machine[]): Promise<void> {
-  await ask({ ask: 'mesos', call: { type: 'START_MAINTENANCE', start_maintenance: { machines: machines.map(idOf) } } });
+export async function startMaintenance(machines: readonly Machine[]): Promise<void> {
+  await sendRequest({ ask: 'mesos', call: { type: 'START_MAINTENANCE', start_maintenance: { machines: machines.map(idOf) } } });
 }
 
-export async function bringUp(machines: readonly Machine[]): Promise<void> {
-  await ask({ ask: 'mesos', call: { type: 'STOP_MAINTENANCE', stop_maintenance: { machines: machines.map(idOf) } } });
+export async function stopMaintenance(machines: readonly Machine[]): Promise<void> {
+  await sendRequest({ ask: 'mesos', call: { type: 'STOP_MAINTENANCE', stop_maintenance: { machines: machines.map(idOf) } } });
 }
 
-export async function unschedule(machines: readonly Machine[]): Promise<void> {
+export async function unscheduleMaintenance(machines: readonly Machine[]): Promise<void> {
   await write(withoutMachines(await read(), machines.map(idOf)));
 }
 
 /**
- * Schedules maintenance for agents given by hostname, IP address or ID. Rejects with `Refused` if a request fails or a
+ * Schedules maintenance for agents given by hostname, IP address or ID. Rejects with `RequestError` if a request fails or a
  * name is unknown or ambiguous.
  */
-export async function schedule(
+export async function scheduleMaintenance(
   names: readonly string[],
   window: { readonly startMs: number; readonly durationMs: number | undefined },
 ): Promise<void> {
@@ -37,26 +37,26 @@ export async function schedule(
 
 async function findMachine(reference: string): Promise<MachineID> {
   const find = { kind: 'AGENTS', reference, limit: 1 } as const;
-  const answer = await ask({ ask: 'mesoctl', call: { type: 'FIND', find } });
-  const { total = 0, matches = [] } = answer.find ?? {};
+  const response = await sendRequest({ ask: 'mesoctl', call: { type: 'FIND', find } });
+  const { total = 0, matches = [] } = response.find ?? {};
   const agent = matches[0]?.agent;
   if (agent === undefined) throw badInput(`there is no agent "${reference}"`);
   if (total > 1) throw badInput(`"${reference}" is ${total} agents: name one`);
   return { hostname: agent.hostname, ip: agent.ip };
 }
 
-function badInput(message: string): Refused {
-  return new Refused({ code: 'BAD_INPUT', message, suggestions: [] });
+function badInput(message: string): RequestError {
+  return new RequestError({ code: 'BAD_INPUT', message, suggestions: [] });
 }
 
 async function read(): Promise<Schedule> {
-  const answer = await ask({ ask: 'mesos', call: { type: 'GET_MAINTENANCE_SCHEDULE' } });
-  return answer.get_maintenance_schedule?.schedule ?? {};
+  const response = await sendRequest({ ask: 'mesos', call: { type: 'GET_MAINTENANCE_SCHEDULE' } });
+  return response.get_maintenance_schedule?.schedule ?? {};
 }
 
 async function write(changed: Schedule): Promise<void> {
   // Send nanosecond values as strings, because they exceed the precision of JavaScript numbers.
   const text = JSON.stringify(changed, (key, value: unknown) => (key === 'nanoseconds' ? String(value) : value));
   const update_maintenance_schedule = { schedule: JSON.parse(text) as Schedule };
-  await ask({ ask: 'mesos', call: { type: 'UPDATE_MAINTENANCE_SCHEDULE', update_maintenance_schedule } });
+  await sendRequest({ ask: 'mesos', call: { type: 'UPDATE_MAINTENANCE_SCHEDULE', update_maintenance_schedule } });
 }

@@ -3,37 +3,37 @@ import { useState } from 'react';
 import { isRejection } from '../../../../base/rejection.js';
 import { parseDuration } from '../../../../base/text/duration.js';
 import { formatCounted } from '../../../../base/text/format.js';
-import { Refused } from '../../live/link.js';
-import { Question } from '../../parts/question.js';
-import { schedule } from './changes.js';
+import { RequestError } from '../../live/link.js';
+import { ConfirmDialog } from '../../parts/question.js';
+import { scheduleMaintenance } from './changes.js';
 
 const HOUR_MS = 3_600_000;
 
-export function PlanWindow({ cluster }: { readonly cluster: string }) {
-  const [isAsked, setAsked] = useState(false);
+export function ScheduleMaintenanceButton({ cluster }: { readonly cluster: string }) {
+  const [isOpen, setOpen] = useState(false);
   return (
     <>
-      <button type="button" className="btn main" onClick={() => setAsked(true)}>
+      <button type="button" className="btn main" onClick={() => setOpen(true)}>
         Plan a window…
       </button>
-      {isAsked && <PlanQuestion cluster={cluster} onClose={() => setAsked(false)} />}
+      {isOpen && <ScheduleDialog cluster={cluster} onClose={() => setOpen(false)} />}
     </>
   );
 }
 
-function PlanQuestion({ cluster, onClose }: { readonly cluster: string; readonly onClose: () => void }) {
+function ScheduleDialog({ cluster, onClose }: { readonly cluster: string; readonly onClose: () => void }) {
   const [names, setNames] = useState('');
   const [start, setStart] = useState(nextHour);
   const [duration, setDuration] = useState('2h');
   const plan = async () => {
     const machines = names.split(/[\s,]+/).filter((name) => name !== '');
     const durationMs = duration.trim() === '' ? undefined : parseDuration(duration);
-    if (isRejection(durationMs)) throw new Refused({ code: 'BAD_INPUT', message: durationMs.message, suggestions: [] });
-    await schedule(machines, { startMs: new Date(start).getTime(), durationMs });
+    if (isRejection(durationMs)) throw new RequestError({ code: 'BAD_INPUT', message: durationMs.message, suggestions: [] });
+    await scheduleMaintenance(machines, { startMs: new Date(start).getTime(), durationMs });
     return `planned maintenance of ${formatCounted(machines.length, 'machine')}`;
   };
   return (
-    <Question
+    <ConfirmDialog
       takes="machines"
       title={`Plan maintenance on ${cluster}`}
       action="Plan it"
@@ -70,7 +70,7 @@ function PlanQuestion({ cluster, onClose }: { readonly cluster: string; readonly
           />
         </label>
       </div>
-    </Question>
+    </ConfirmDialog>
   );
 }
 

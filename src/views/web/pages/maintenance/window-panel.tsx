@@ -1,19 +1,19 @@
 /** Panel for one maintenance window: its machines, their remaining tasks, and actions. */
 import { useState } from 'react';
 import { formatCount, formatCounted } from '../../../../base/text/format.js';
-import { useTicking } from '../../live/age.js';
+import { useTickingText } from '../../live/age.js';
 import { masterNow } from '../../live/hooks.js';
 import { Panel } from '../../parts/panel.js';
-import { Question } from '../../parts/question.js';
-import { Mark } from '../../parts/state.js';
-import { ThingLink } from '../../parts/thing-link.js';
+import { ConfirmDialog } from '../../parts/question.js';
+import { StatusLabel } from '../../parts/state.js';
+import { EntityLink } from '../../parts/thing-link.js';
 import type { MaintenanceWindow } from '../../protocol.js';
 import type { GridColumn } from '../../table/columns.js';
 import { Grid } from '../../table/grid.js';
-import { bringUp, takeDown, unschedule } from './changes.js';
-import { type Machine, machineName, machinesText, whenText } from './words.js';
+import { stopMaintenance, startMaintenance, unscheduleMaintenance } from './changes.js';
+import { type Machine, machineName, machinesText, windowTimeText } from './words.js';
 
-const MOST_MACHINES = 30;
+const MAX_MACHINES = 30;
 
 const COLUMNS: readonly GridColumn<Machine>[] = [
   {
@@ -21,16 +21,16 @@ const COLUMNS: readonly GridColumn<Machine>[] = [
     place: 'a',
     style: 'name',
     cell: (machine) => (
-      <ThingLink table="agents" id={machine.agents[0] ?? ''}>
+      <EntityLink table="agents" id={machine.agents[0] ?? ''}>
         {machineName(machine)}
-      </ThingLink>
+      </EntityLink>
     ),
   },
   { heading: 'Address', place: 'c', cell: ({ ip }) => <code>{ip}</code> },
   {
     heading: 'State',
     place: 'b',
-    cell: ({ mode }) => (mode === 'DOWN' ? <Mark severity="waiting">Down</Mark> : 'Scheduled'),
+    cell: ({ mode }) => (mode === 'DOWN' ? <StatusLabel severity="waiting">Down</StatusLabel> : 'Scheduled'),
   },
   { heading: 'Agents', place: 'x', style: 'num', cell: ({ agents }) => formatCount(agents.length) },
   {
@@ -47,10 +47,10 @@ interface WindowPanelProps {
   readonly cluster: string;
 }
 
-export function WindowPanel({ window, cluster }: WindowPanelProps) {
+export function MaintenanceWindowPanel({ window, cluster }: WindowPanelProps) {
   const { machines } = window;
-  const when = useTicking(() => whenText(window, masterNow()));
-  const more = machines.length - MOST_MACHINES;
+  const when = useTickingText(() => windowTimeText(window, masterNow()));
+  const more = machines.length - MAX_MACHINES;
   return (
     <Panel
       title={machinesText(machines)}
@@ -64,7 +64,7 @@ export function WindowPanel({ window, cluster }: WindowPanelProps) {
       <Grid
         caption={`Machines of the window ${when}`}
         columns={COLUMNS}
-        rows={machines.slice(0, MOST_MACHINES)}
+        rows={machines.slice(0, MAX_MACHINES)}
         keyOf={({ hostname, ip }) => `${hostname} ${ip}`}
       />
       {more > 0 && <p className="more">and {formatCount(more)} more</p>}
@@ -75,12 +75,12 @@ export function WindowPanel({ window, cluster }: WindowPanelProps) {
 type Action = 'down' | 'up' | 'unschedule';
 
 function Actions({ machines, cluster }: { readonly machines: readonly Machine[]; readonly cluster: string }) {
-  const [asked, setAsked] = useState<Action>();
-  const onClose = () => setAsked(undefined);
+  const [openDialog, setOpenDialog] = useState<Action>();
+  const onClose = () => setOpenDialog(undefined);
   const down = machines.filter(({ mode }) => mode === 'DOWN');
   const scheduled = machines.filter(({ mode }) => mode !== 'DOWN');
   const button = (action: Action, text: string) => (
-    <button type="button" className="btn" onClick={() => setAsked(action)}>
+    <button type="button" className="btn" onClick={() => setOpenDialog(action)}>
       {text}
     </button>
   );
@@ -89,32 +89,32 @@ function Actions({ machines, cluster }: { readonly machines: readonly Machine[];
       {down.length > 0 && button('up', 'Bring up…')}
       {scheduled.length > 0 && button('down', 'Take down…')}
       {scheduled.length > 0 && button('unschedule', 'Unschedule…')}
-      {asked === 'down' && <DownQuestion machines={scheduled} cluster={cluster} onClose={onClose} />}
-      {asked === 'up' && (
-        <Question
+      {openDialog === 'down' && <TakeDownDialog machines={scheduled} cluster={cluster} onClose={onClose} />}
+      {openDialog === 'up' && (
+        <ConfirmDialog
           takes="machines"
           title={`Bring ${formatCounted(down.length, 'machine')} up on ${cluster}?`}
           names={down.map(machineName)}
           action="Bring up"
           isHarmless
           onYes={async () => {
-            await bringUp(down);
+            await stopMaintenance(down);
             return `brought up ${machinesText(down)}: their agents may come back`;
           }}
           onClose={onClose}
         >
           <p>They leave the schedule. An agent that does not run has to be started on its machine.</p>
-        </Question>
+        </ConfirmDialog>
       )}
-      {asked === 'unschedule' && (
-        <Question
+      {openDialog === 'unschedule' && (
+        <ConfirmDialog
           takes="machines"
           title={`Take ${formatCounted(scheduled.length, 'machine')} out of the schedule of ${cluster}?`}
           names={scheduled.map(machineName)}
           action="Unschedule"
           isHarmless
           onYes={async () => {
-            await unschedule(scheduled);
+            await unscheduleMaintenance(scheduled);
             return `took ${machinesText(scheduled)} out of the schedule`;
           }}
           onClose={onClose}
@@ -124,29 +124,29 @@ function Actions({ machines, cluster }: { readonly machines: readonly Machine[];
   );
 }
 
-interface DownQuestionProps {
+interface TakeDownDialogProps {
   readonly machines: readonly Machine[];
   readonly cluster: string;
   readonly onClose: () => void;
 }
 
-function DownQuestion({ machines, cluster, onClose }: DownQuestionProps) {
+function TakeDownDialog({ machines, cluster, onClose }: TakeDownDialogProps) {
   const tasks = machines.reduce((sum, machine) => sum + machine.tasks, 0);
   const lost =
     tasks === 0 ? 'nothing runs on them' : `${formatCounted(tasks, 'task')} ${tasks === 1 ? 'is' : 'are'} lost`;
   return (
-    <Question
+    <ConfirmDialog
       takes="machines"
       title={`Take ${formatCounted(machines.length, 'machine')} down on ${cluster}?`}
       names={machines.map((machine) => `${machineName(machine)}: ${formatCounted(machine.tasks, 'task')}`)}
       action="Take down"
       onYes={async () => {
-        await takeDown(machines);
+        await startMaintenance(machines);
         return `took ${machinesText(machines)} down`;
       }}
       onClose={onClose}
     >
       <p>Agents are shut down, {lost}. They cannot come back before the machines are brought up.</p>
-    </Question>
+    </ConfirmDialog>
   );
 }

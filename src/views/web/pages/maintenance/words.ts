@@ -19,7 +19,7 @@ export function machinesText(machines: readonly Machine[]): string {
 }
 
 /** Formats a window's time range: `today 15:00 to 17:00`, or `Mon 28 Dec 15:00, no end`. */
-export function whenText({ start, seconds }: Pick<MaintenanceWindow, 'start' | 'seconds'>, now: number): string {
+export function windowTimeText({ start, seconds }: Pick<MaintenanceWindow, 'start' | 'seconds'>, now: number): string {
   const begin = `${dayText(start, now)} ${clockText(start)}`;
   if (seconds === null) return `${begin}, no end`;
   const end = start + seconds;
@@ -46,7 +46,7 @@ function clockText(at: number): string {
 }
 
 /** Returns the page heading. It reports machines that are down, otherwise a due window, otherwise the next one. */
-export function headline(windows: readonly MaintenanceWindow[], now: number): string {
+export function maintenanceHeadline(windows: readonly MaintenanceWindow[], now: number): string {
   const down = windows.flatMap(({ machines }) => machines.filter(({ mode }) => mode === 'DOWN'));
   if (down.length > 0) return `${formatCounted(down.length, 'machine')} ${down.length === 1 ? 'is' : 'are'} down`;
   const due = windows.find(({ start }) => start <= now);

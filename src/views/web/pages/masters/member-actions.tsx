@@ -4,9 +4,9 @@
 
 import { useState } from 'react';
 import { sh } from '../../../../base/text/shell-word.js';
-import { ask } from '../../live/hooks.js';
-import { AskingButton } from '../../parts/asking-button.js';
-import { Question } from '../../parts/question.js';
+import { sendRequest } from '../../live/hooks.js';
+import { ConfirmButton } from '../../parts/asking-button.js';
+import { ConfirmDialog } from '../../parts/question.js';
 import type { MasterRow } from '../../protocol.js';
 
 interface MemberActionsProps {
@@ -17,45 +17,45 @@ interface MemberActionsProps {
 }
 
 export function MemberActions({ master, count, cluster }: MemberActionsProps) {
-  const [asked, setAsked] = useState<'lead' | 'remove'>();
+  const [openDialog, setOpenDialog] = useState<'lead' | 'remove'>();
   const { name, isLeader, role, severity } = master;
-  const onClose = () => setAsked(undefined);
+  const onClose = () => setOpenDialog(undefined);
   const canLead = !isLeader && role === 'voter' && severity === 'normal';
   return (
     <span className="acts">
       {canLead && (
-        <button type="button" className="btn plain" onClick={() => setAsked('lead')}>
+        <button type="button" className="btn plain" onClick={() => setOpenDialog('lead')}>
           Let {name} lead…
         </button>
       )}
       {count > 1 && (
-        <button type="button" className="btn plain" onClick={() => setAsked('remove')}>
+        <button type="button" className="btn plain" onClick={() => setOpenDialog('remove')}>
           Remove {name}…
         </button>
       )}
-      {asked === 'lead' && (
-        <Question
+      {openDialog === 'lead' && (
+        <ConfirmDialog
           takes="admin"
           title={`Let ${name} lead ${cluster}?`}
           action={`Let ${name} lead`}
           isHarmless
           onYes={async () => {
-            await ask({ ask: 'mesoctl', call: { type: 'TRANSFER_LEADERSHIP', transfer_leadership: { name } } });
+            await sendRequest({ ask: 'mesoctl', call: { type: 'TRANSFER_LEADERSHIP', transfer_leadership: { name } } });
             return `${name} leads now`;
           }}
           onClose={onClose}
         >
           <p>There is no election, and no task notices. Frameworks and agents connect to {name} by themselves.</p>
-        </Question>
+        </ConfirmDialog>
       )}
-      {asked === 'remove' && (
-        <Question
+      {openDialog === 'remove' && (
+        <ConfirmDialog
           takes="admin"
           title={`Remove ${name} from ${cluster}?`}
           typed={name}
           action={`Remove ${name}`}
           onYes={async () => {
-            await ask({ ask: 'mesoctl', call: { type: 'REMOVE_MEMBER', remove_member: { name } } });
+            await sendRequest({ ask: 'mesoctl', call: { type: 'REMOVE_MEMBER', remove_member: { name } } });
             return `removed ${name}: stop it, and delete its work directory`;
           }}
           onClose={onClose}
@@ -64,7 +64,7 @@ export function MemberActions({ master, count, cluster }: MemberActionsProps) {
             It votes no more, and cannot come back with its directory.
             {isLeader && ' It leads: another master is elected first.'}
           </p>
-        </Question>
+        </ConfirmDialog>
       )}
     </span>
   );
@@ -81,11 +81,11 @@ export function AddMaster({ cluster, contact }: AddMasterProps) {
   const [address, setAddress] = useState('');
   const add = async () => {
     const add_member = { name: name.trim(), raft_address: address.trim() };
-    await ask({ ask: 'mesoctl', call: { type: 'ADD_MEMBER', add_member } });
+    await sendRequest({ ask: 'mesoctl', call: { type: 'ADD_MEMBER', add_member } });
     return `added ${name.trim()}; it votes`;
   };
   return (
-    <AskingButton
+    <ConfirmButton
       takes="admin"
       name="Add a master…"
       title={`Add a master to ${cluster}`}
@@ -112,6 +112,6 @@ export function AddMaster({ cluster, contact }: AddMasterProps) {
         Then start it on its machine; the leader waits a minute for it:{' '}
         <code className="copy">{sh`mesoctl master start --name ${name.trim() || 'NAME'} --join ${contact}`}</code>
       </p>
-    </AskingButton>
+    </ConfirmButton>
   );
 }

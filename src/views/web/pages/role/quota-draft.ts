@@ -1,24 +1,24 @@
 /** Logic of the quota editor: parses the input, describes its effects and builds the equivalent CLI command. Pure. */
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
-import { thousandths } from '../../../../base/text/format.js';
+import { roundToThousandths } from '../../../../base/text/format.js';
 import { shellCommand } from '../../../../base/text/shell-word.js';
 import { formatAmount, formatExactAmounts, parseAmount } from '../../../../offers/resources/amount-text.js';
 import type { QuotaConfig } from '../../../../wire/gen/quota.js';
-import { type Amounts, amountsOf, type Quota } from '../../../facts/quota.js';
+import { type QuotaAmounts, toQuotaAmounts, type Quota } from '../../../facts/quota.js';
 
 /** Input text of the edited fields, by resource name. An empty string removes that guarantee or limit. */
-export type Typed = Readonly<Record<keyof Quota, Readonly<Record<string, string>>>>;
+export type QuotaInput = Readonly<Record<keyof Quota, Readonly<Record<string, string>>>>;
 
-export const UNTOUCHED: Typed = { guarantees: {}, limits: {} };
+export const EMPTY_QUOTA_INPUT: QuotaInput = { guarantees: {}, limits: {} };
 
-export function quotaFrom(before: Quota, typed: Typed): Quota | Rejection {
+export function applyQuotaInput(before: Quota, typed: QuotaInput): Quota | Rejection {
   const guarantees = amountsFrom(before.guarantees, typed.guarantees);
   const limits = amountsFrom(before.limits, typed.limits);
   if (isRejection(guarantees)) return guarantees;
   return isRejection(limits) ? limits : { guarantees, limits };
 }
 
-function amountsFrom(before: Amounts, typed: Readonly<Record<string, string>>): Amounts | Rejection {
+function amountsFrom(before: QuotaAmounts, typed: Readonly<Record<string, string>>): QuotaAmounts | Rejection {
   const amounts: Record<string, number> = { ...before };
   for (const [name, text] of Object.entries(typed)) {
     if (text.trim() === '') {
@@ -40,20 +40,20 @@ export function amountText(name: string, amount: number | undefined): string {
 /**
  * Returns the equivalent command, such as `mesoctl quota set web --limit cpus=8,mem=none`. Empty if nothing changes.
  */
-export function commandOf(role: string, before: Quota, wanted: Quota): string {
+export function quotaCommand(role: string, before: Quota, wanted: Quota): string {
   const flags = [
     ...flagOf('--guarantee', before.guarantees, wanted.guarantees),
     ...flagOf('--limit', before.limits, wanted.limits),
   ];
   if (flags.length === 0) return '';
-  return shellCommand(['mesoctl', 'quota', ...(isNone(wanted) ? ['remove', role] : ['set', role, ...flags])]);
+  return shellCommand(['mesoctl', 'quota', ...(isEmptyQuota(wanted) ? ['remove', role] : ['set', role, ...flags])]);
 }
 
-export function isNone({ guarantees, limits }: Quota): boolean {
+export function isEmptyQuota({ guarantees, limits }: Quota): boolean {
   return Object.keys(guarantees).length + Object.keys(limits).length === 0;
 }
 
-function flagOf(flag: string, before: Amounts, wanted: Amounts): readonly string[] {
+function flagOf(flag: string, before: QuotaAmounts, wanted: QuotaAmounts): readonly string[] {
   const names = new Set([...Object.keys(before), ...Object.keys(wanted)]);
   const changes = [...names]
     .filter((name) => before[name] !== wanted[name])
@@ -61,27 +61,27 @@ function flagOf(flag: string, before: Amounts, wanted: Amounts): readonly string
   return changes.length === 0 ? [] : [flag, changes.join(',')];
 }
 
-interface Situation {
+interface QuotaChange {
   readonly role: string;
   readonly before: Quota;
   readonly wanted: Quota;
   /** The role's allocated plus offered resources. */
-  readonly has: Amounts;
+  readonly has: QuotaAmounts;
   /** The cluster's total resources. */
-  readonly total: Amounts;
+  readonly total: QuotaAmounts;
   /** The current quota configs of all roles. */
   readonly configs: readonly QuotaConfig[];
 }
 
 /** Describes the consequences of a quota change: unmet guarantees, and total guarantees compared with capacity. */
-export function effectsOf({ role, before, wanted, has, total, configs }: Situation): readonly string[] {
+export function describeQuotaEffects({ role, before, wanted, has, total, configs }: QuotaChange): readonly string[] {
   const missing = Object.entries(wanted.guarantees).flatMap(([name, amount]) => {
-    const lacks = amount - (has[name] ?? 0);
-    if (lacks <= 0) return [];
-    const lacked = Math.max(0, (before.guarantees[name] ?? 0) - (has[name] ?? 0));
-    const change = lacked === lacks || lacked === 0 ? '' : `, not ${withName(name, lacked)}`;
+    const shortfall = amount - (has[name] ?? 0);
+    if (shortfall <= 0) return [];
+    const previousShortfall = Math.max(0, (before.guarantees[name] ?? 0) - (has[name] ?? 0));
+    const change = previousShortfall === shortfall || previousShortfall === 0 ? '' : `, not ${withName(name, previousShortfall)}`;
     return [
-      `It lacks ${withName(name, lacks)}${change}, until room is found. Others get offers of it only after that.`,
+      `It lacks ${withName(name, shortfall)}${change}, until room is found. Others get offers of it only after that.`,
     ];
   });
   const others = configs.filter((config) => config.role !== role);
@@ -89,7 +89,7 @@ export function effectsOf({ role, before, wanted, has, total, configs }: Situati
     const own = { role, amount: wanted.guarantees[name] ?? 0 };
     const all = [
       own,
-      ...others.map((config) => ({ role: config.role, amount: amountsOf(config.guarantees)[name] ?? 0 })),
+      ...others.map((config) => ({ role: config.role, amount: toQuotaAmounts(config.guarantees)[name] ?? 0 })),
     ];
     const whole = total[name] ?? 0;
     return whole === 0
@@ -103,15 +103,15 @@ export function effectsOf({ role, before, wanted, has, total, configs }: Situati
 function sumOf(guarantees: readonly { readonly role: string; readonly amount: number }[]): number {
   const given = guarantees.filter(({ amount }) => amount > 0);
   const top = given.filter(({ role }) => !given.some((other) => role.startsWith(`${other.role}/`)));
-  return thousandths(top.reduce((sum, { amount }) => sum + amount, 0));
+  return roundToThousandths(top.reduce((sum, { amount }) => sum + amount, 0));
 }
 
-const WORDS: Readonly<Record<string, string>> = { mem: 'memory' };
+const RESOURCE_LABELS: Readonly<Record<string, string>> = { mem: 'memory' };
 
-export function resourceWord(name: string): string {
-  return WORDS[name] ?? name;
+export function resourceLabel(name: string): string {
+  return RESOURCE_LABELS[name] ?? name;
 }
 
 function withName(name: string, amount: number): string {
-  return `${formatAmount(name, amount)} ${resourceWord(name)}`;
+  return `${formatAmount(name, amount)} ${resourceLabel(name)}`;
 }

@@ -3,22 +3,22 @@ import { type FormEvent, useEffect, useState } from 'react';
 import { isRejection } from '../../../../base/rejection.js';
 import type { QuotaConfig } from '../../../../wire/gen/quota.js';
 import type * as facts from '../../../facts/amounts.js';
-import { type Amounts, amountsOf, configsOf, type Quota } from '../../../facts/quota.js';
-import { ask, messageOfRefusal, useAnswer } from '../../live/hooks.js';
-import { useTurns } from '../../live/use-turns.js';
+import { type QuotaAmounts, toQuotaAmounts, toQuotaConfigs, type Quota } from '../../../facts/quota.js';
+import { sendRequest, formatRequestError, useRequest } from '../../live/hooks.js';
+import { usePeriodicRefresh } from '../../live/use-turns.js';
 import { Panel } from '../../parts/panel.js';
-import { Say } from '../../parts/say.js';
+import { EmptyState } from '../../parts/say.js';
 import { Glyph } from '../../parts/state.js';
-import { tellOutcome } from '../../shell/page.js';
+import { showActionResult } from '../../shell/page.js';
 import {
   amountText,
-  commandOf,
-  effectsOf,
-  isNone,
-  quotaFrom,
-  resourceWord,
-  type Typed,
-  UNTOUCHED,
+  quotaCommand,
+  describeQuotaEffects,
+  isEmptyQuota,
+  applyQuotaInput,
+  resourceLabel,
+  type QuotaInput,
+  EMPTY_QUOTA_INPUT,
 } from './quota-draft.js';
 import './quota-editor.css';
 
@@ -35,18 +35,18 @@ interface QuotaEditorProps {
 
 export function QuotaEditor(props: QuotaEditorProps) {
   const [changes, setChanges] = useState(0);
-  const { turn } = useTurns();
-  const answer = useAnswer({ ask: 'mesos', call: { type: 'GET_QUOTA' } }, turn + 1000 * changes);
-  if (answer.state === 'asking') return null;
-  if (answer.state === 'refused')
+  const { turn } = usePeriodicRefresh();
+  const response = useRequest({ ask: 'mesos', call: { type: 'GET_QUOTA' } }, turn + 1000 * changes);
+  if (response.state === 'asking') return null;
+  if (response.state === 'refused')
     return (
       <Panel title="Quota" wide={4}>
-        <Say title="The leader did not say" severity="unknown">
-          {answer.error.message}
-        </Say>
+        <EmptyState title="The leader did not say" severity="unknown">
+          {response.error.message}
+        </EmptyState>
       </Panel>
     );
-  const configs = answer.value.get_quota?.status.configs ?? [];
+  const configs = response.value.get_quota?.status.configs ?? [];
   return <Editor {...props} configs={configs} onSet={() => setChanges(changes + 1)} />;
 }
 
@@ -56,16 +56,16 @@ interface EditorProps extends QuotaEditorProps {
 }
 
 function Editor({ role, cluster, has, total, configs, onCommand, onSet }: EditorProps) {
-  const [typed, setTyped] = useState<Typed>(UNTOUCHED);
+  const [typed, setTyped] = useState<QuotaInput>(EMPTY_QUOTA_INPUT);
   const [isBusy, setBusy] = useState(false);
   const [failure, setFailure] = useState('');
   const before = quotaOf(configs.find((config) => config.role === role));
-  const wanted = quotaFrom(before, typed);
-  const command = isRejection(wanted) ? '' : commandOf(role, before, wanted);
-  const verdict = useVerdict(role, isRejection(wanted) || command === '' ? undefined : wanted);
+  const wanted = applyQuotaInput(before, typed);
+  const command = isRejection(wanted) ? '' : quotaCommand(role, before, wanted);
+  const verdict = useQuotaCheck(role, isRejection(wanted) || command === '' ? undefined : wanted);
   useEffect(() => onCommand(command), [command, onCommand]);
   const reset = () => {
-    setTyped(UNTOUCHED);
+    setTyped(EMPTY_QUOTA_INPUT);
     setFailure('');
   };
   const set = async (event: FormEvent) => {
@@ -73,12 +73,12 @@ function Editor({ role, cluster, has, total, configs, onCommand, onSet }: Editor
     if (isRejection(wanted) || verdict === undefined) return;
     setBusy(true);
     try {
-      await ask({ ask: 'mesos', call: updateOf(role, wanted, verdict.needsForce) });
-      tellOutcome(isNone(wanted) ? `removed the quota of ${role}` : `set the quota of ${role}`);
+      await sendRequest({ ask: 'mesos', call: updateOf(role, wanted, verdict.needsForce) });
+      showActionResult(isEmptyQuota(wanted) ? `removed the quota of ${role}` : `set the quota of ${role}`);
       reset();
       onSet();
     } catch (error) {
-      setFailure(messageOfRefusal(error));
+      setFailure(formatRequestError(error));
     }
     setBusy(false);
   };
@@ -99,19 +99,19 @@ function Editor({ role, cluster, has, total, configs, onCommand, onSet }: Editor
           </div>
         ))}
         <div role="status">
-          {isRejection(wanted) && <Complaint text={wanted.message} />}
-          {failure !== '' && <Complaint text={failure} />}
+          {isRejection(wanted) && <ValidationError text={wanted.message} />}
+          {failure !== '' && <ValidationError text={failure} />}
           {!isRejection(wanted) && command !== '' && (
             <Effects
               verdict={verdict}
-              effects={effectsOf({ role, before, wanted, has: named(has), total: named(total), configs })}
+              effects={describeQuotaEffects({ role, before, wanted, has: named(has), total: named(total), configs })}
             />
           )}
         </div>
         {command !== '' && (
           <div className="acts">
             <button type="submit" className="btn main" disabled={isBusy || !isPossible}>
-              {isBusy ? 'Working…' : `${isRejection(wanted) || !isNone(wanted) ? 'Set' : 'Remove'} quota on ${cluster}`}
+              {isBusy ? 'Working…' : `${isRejection(wanted) || !isEmptyQuota(wanted) ? 'Set' : 'Remove'} quota on ${cluster}`}
             </button>
             <button type="button" className="btn" onClick={reset}>
               Cancel
@@ -124,11 +124,11 @@ function Editor({ role, cluster, has, total, configs, onCommand, onSet }: Editor
 }
 
 function quotaOf(config: QuotaConfig | undefined): Quota {
-  return { guarantees: amountsOf(config?.guarantees), limits: amountsOf(config?.limits) };
+  return { guarantees: toQuotaAmounts(config?.guarantees), limits: toQuotaAmounts(config?.limits) };
 }
 
 /** Converts amounts to the resource names that quotas use, such as `mem` for `mem_mb`. */
-function named(amounts: facts.Amounts | undefined): Amounts {
+function named(amounts: facts.Amounts | undefined): QuotaAmounts {
   if (amounts === undefined) return {};
   const { cpus, gpus, mem_mb, disk_mb } = amounts;
   return { cpus, mem: mem_mb, disk: disk_mb, gpus };
@@ -144,8 +144,8 @@ interface AmountFieldProps {
   readonly bound: keyof Quota;
   readonly name: string;
   readonly before: Quota;
-  readonly typed: Typed;
-  readonly onType: (typed: Typed) => void;
+  readonly typed: QuotaInput;
+  readonly onType: (typed: QuotaInput) => void;
 }
 
 function AmountField({ bound, name, before, typed, onType }: AmountFieldProps) {
@@ -153,7 +153,7 @@ function AmountField({ bound, name, before, typed, onType }: AmountFieldProps) {
   const text = typed[bound][name] ?? now;
   return (
     <label>
-      {bound === 'guarantees' ? `Guaranteed ${resourceWord(name)}` : `Limit of ${resourceWord(name)}`}
+      {bound === 'guarantees' ? `Guaranteed ${resourceLabel(name)}` : `Limit of ${resourceLabel(name)}`}
       <input
         value={text}
         placeholder="none"
@@ -165,19 +165,19 @@ function AmountField({ bound, name, before, typed, onType }: AmountFieldProps) {
   );
 }
 
-interface Verdict {
+interface QuotaCheck {
   /** The leader's rejection message. Empty if it would accept the change. */
   readonly refusal: string;
   /** Whether the leader would accept the change only with `force`. */
   readonly needsForce: boolean;
 }
 
-function Effects({ verdict, effects }: { readonly verdict: Verdict | undefined; readonly effects: readonly string[] }) {
+function Effects({ verdict, effects }: { readonly verdict: QuotaCheck | undefined; readonly effects: readonly string[] }) {
   return (
     <>
       <h3>What this does</h3>
       {verdict === undefined && <p className="u">Asking the leader…</p>}
-      {verdict !== undefined && verdict.refusal !== '' && <Complaint text={verdict.refusal} />}
+      {verdict !== undefined && verdict.refusal !== '' && <ValidationError text={verdict.refusal} />}
       {verdict?.needsForce === true && <p>It can be set all the same: what runs goes on, nothing new starts.</p>}
       {verdict?.refusal === '' && (
         <ul className="effect">
@@ -190,7 +190,7 @@ function Effects({ verdict, effects }: { readonly verdict: Verdict | undefined; 
   );
 }
 
-function Complaint({ text }: { readonly text: string }) {
+function ValidationError({ text }: { readonly text: string }) {
   return (
     <p className="err">
       <Glyph severity="bad" />
@@ -200,41 +200,41 @@ function Complaint({ text }: { readonly text: string }) {
 }
 
 /** Debounce delay before the input is validated. */
-const PAUSE_MS = 400;
+const DEBOUNCE_MS = 400;
 
-function useVerdict(role: string, wanted: Quota | undefined): Verdict | undefined {
-  const [known, setKnown] = useState<{ readonly about: string; readonly verdict: Verdict }>();
+function useQuotaCheck(role: string, wanted: Quota | undefined): QuotaCheck | undefined {
+  const [known, setKnown] = useState<{ readonly about: string; readonly verdict: QuotaCheck }>();
   const about = wanted === undefined ? '' : JSON.stringify(wanted);
   useEffect(() => {
     if (about === '') return;
-    let isLeft = false;
+    let isCancelled = false;
     const timer = setTimeout(async () => {
-      const verdict = await judge(role, JSON.parse(about) as Quota);
-      if (!isLeft) setKnown({ about, verdict });
-    }, PAUSE_MS);
+      const verdict = await checkQuota(role, JSON.parse(about) as Quota);
+      if (!isCancelled) setKnown({ about, verdict });
+    }, DEBOUNCE_MS);
     return () => {
-      isLeft = true;
+      isCancelled = true;
       clearTimeout(timer);
     };
   }, [role, about]);
   return known?.about === about ? known.verdict : undefined;
 }
 
-async function judge(role: string, wanted: Quota): Promise<Verdict> {
-  const refusal = await refusalOf(role, wanted, false);
-  return { refusal, needsForce: refusal !== '' && (await refusalOf(role, wanted, true)) === '' };
+async function checkQuota(role: string, wanted: Quota): Promise<QuotaCheck> {
+  const refusal = await rejectionOf(role, wanted, false);
+  return { refusal, needsForce: refusal !== '' && (await rejectionOf(role, wanted, true)) === '' };
 }
 
-async function refusalOf(role: string, wanted: Quota, force: boolean): Promise<string> {
+async function rejectionOf(role: string, wanted: Quota, force: boolean): Promise<string> {
   try {
-    await ask({ ask: 'mesoctl', call: { type: 'CHECK', check: updateOf(role, wanted, force) } });
+    await sendRequest({ ask: 'mesoctl', call: { type: 'CHECK', check: updateOf(role, wanted, force) } });
     return '';
   } catch (error) {
-    return messageOfRefusal(error);
+    return formatRequestError(error);
   }
 }
 
 function updateOf(role: string, wanted: Quota, force: boolean) {
-  const quota_configs = configsOf(new Map([[role, wanted]]));
+  const quota_configs = toQuotaConfigs(new Map([[role, wanted]]));
   return { type: 'UPDATE_QUOTA', update_quota: { force, quota_configs } } as const;
 }

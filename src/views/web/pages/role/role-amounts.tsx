@@ -1,14 +1,14 @@
 /** Panel that compares the resources of a role and its descendants with its quota guarantee and limit. */
 import { type Amounts, RESOURCE_KINDS, type ResourceKind } from '../../../facts/amounts.js';
 import { withUnit } from '../../parts/amount.js';
-import { Band, Legend } from '../../parts/band.js';
+import { CapacityBar, Legend } from '../../parts/band.js';
 import { RESOURCE_NAMES } from '../../parts/capacity.js';
 import { Panel } from '../../parts/panel.js';
 import type { GridColumn } from '../../table/columns.js';
 import { Grid } from '../../table/grid.js';
-import type { RoleFacts } from './standing.js';
+import type { RoleRecord } from './standing.js';
 
-export function RoleAmounts({ name: role, facts }: { readonly name: string; readonly facts: RoleFacts }) {
+export function RoleAmounts({ name: role, facts }: { readonly name: string; readonly facts: RoleRecord }) {
   const { allocated, offered, reserved, guarantee, limit } = facts;
   const all = [allocated, offered, reserved, guarantee, limit];
   const kinds = RESOURCE_KINDS.filter(({ name }) => all.some((amounts) => (amounts?.[name] ?? 0) > 0));
@@ -27,7 +27,7 @@ export function RoleAmounts({ name: role, facts }: { readonly name: string; read
       place: 'a',
       cell: ({ name }) => <strong>{RESOURCE_NAMES[name]}</strong>,
     },
-    { heading: 'To its limit', place: 'e', style: 'wide', cell: (kind) => <QuotaBand kind={kind} facts={facts} /> },
+    { heading: 'To its limit', place: 'e', style: 'wide', cell: (kind) => <QuotaBar kind={kind} facts={facts} /> },
     amounts('Allocated', allocated, 'b'),
     amounts('Offered', offered, 'x'),
     amounts('Reserved', reserved, 'x'),
@@ -48,14 +48,14 @@ export function RoleAmounts({ name: role, facts }: { readonly name: string; read
 }
 
 /** Usage bar with a marker at the guarantee. Scaled to the limit, or else to the larger of usage and guarantee. */
-function QuotaBand({ kind: { name, format }, facts }: { readonly kind: ResourceKind; readonly facts: RoleFacts }) {
+function QuotaBar({ kind: { name, format }, facts }: { readonly kind: ResourceKind; readonly facts: RoleRecord }) {
   const has = facts.allocated[name];
   const offered = facts.offered[name];
   const guarantee = facts.guarantee?.[name] ?? 0;
   const total = facts.limit?.[name] || Math.max(guarantee, has + offered);
   const of = guarantee > 0 ? `, ${format(guarantee)} are guaranteed` : '';
   return (
-    <Band
+    <CapacityBar
       size="big"
       total={total}
       allocated={has}

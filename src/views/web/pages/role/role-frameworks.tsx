@@ -1,22 +1,22 @@
 /** Panel that lists the frameworks in a role or its descendants. */
-import { usePart } from '../../live/hooks.js';
+import { useSubscription } from '../../live/hooks.js';
 import { Panel } from '../../parts/panel.js';
-import { ThingLink } from '../../parts/thing-link.js';
+import { EntityLink } from '../../parts/thing-link.js';
 import { fieldColumn } from '../../table/columns.js';
-import { inTable } from '../../table/foreign-text.js';
+import { sanitizeTableText } from '../../table/foreign-text.js';
 import { Grid } from '../../table/grid.js';
 import { STATE_COLUMN } from '../../table/thing-columns.js';
 import { frameworkName } from '../framework/standing.js';
 
-const MOST = 100;
+const MAX_FRAMEWORKS = 100;
 
 const COLUMNS = [
   fieldColumn('name', 'Framework', 'a', {
     style: 'name',
     cell: (row) => (
-      <ThingLink table="frameworks" id={row.key}>
-        {inTable(frameworkName(row))}
-      </ThingLink>
+      <EntityLink table="frameworks" id={row.key}>
+        {sanitizeTableText(frameworkName(row))}
+      </EntityLink>
     ),
   }),
   STATE_COLUMN,
@@ -27,11 +27,11 @@ const COLUMNS = [
 ];
 
 export function RoleFrameworks({ name }: { readonly name: string }) {
-  const part = usePart({
+  const part = useSubscription({
     part: 'table',
     table: 'frameworks',
     from: 0,
-    count: MOST,
+    count: MAX_FRAMEWORKS,
     filter: `roles="${name}"`,
     columns: ['state', 'roles', 'tasks', 'offers', 'share'],
     facts: ['name', 'roles'],

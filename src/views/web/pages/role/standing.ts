@@ -1,12 +1,12 @@
-/** Status phrases that compare a role's usage with its quota. Rows must include the fields in `ROLE_FACTS`. */
+/** Status phrases that compare a role's usage with its quota. Rows must include the fields in `ROLE_JSON_FIELDS`. */
 import { formatPercent } from '../../../../base/text/format.js';
 import { type Amounts, RESOURCE_KINDS } from '../../../facts/amounts.js';
 import type { TableRow } from '../../protocol.js';
 
-export const ROLE_FACTS = ['allocated', 'offered', 'guarantee', 'limit', 'dominant_share', 'fair_share'];
+export const ROLE_JSON_FIELDS = ['allocated', 'offered', 'guarantee', 'limit', 'dominant_share', 'fair_share'];
 
 /** A role's fields, in the format of `mesoctl role list --json`. */
-export interface RoleFacts {
+export interface RoleRecord {
   readonly weight: number;
   readonly frameworks: number;
   readonly allocated: Amounts;
@@ -18,13 +18,13 @@ export interface RoleFacts {
   readonly limit: Amounts | null;
 }
 
-export function roleFacts(row: TableRow): RoleFacts {
-  return row.facts as unknown as RoleFacts;
+export function roleRecord(row: TableRow): RoleRecord {
+  return row.facts as unknown as RoleRecord;
 }
 
-export function standingOfRole(row: TableRow): string {
-  const facts = roleFacts(row);
-  const { allocated, guarantee, limit } = facts;
+export function roleStatusPhrase(row: TableRow): string {
+  const record = roleRecord(row);
+  const { allocated, guarantee, limit } = record;
   switch (row.note) {
     case '':
       return '';
@@ -34,13 +34,13 @@ export function standingOfRole(row: TableRow): string {
       return `has ${fullest(allocated, limit)} of its limit`;
     case 'starved':
     case 'below guarantee':
-      return `is ${excessOf(guarantee, withOffers(facts))} below its guarantee`;
+      return `is ${excessOf(guarantee, allocatedPlusOffered(record))} below its guarantee`;
     default:
       return `is ${row.note}`;
   }
 }
 
-export function withOffers({ allocated, offered }: RoleFacts): Amounts {
+export function allocatedPlusOffered({ allocated, offered }: RoleRecord): Amounts {
   const has = { ...allocated };
   for (const { name } of RESOURCE_KINDS) has[name] += offered[name];
   return has;

@@ -2,28 +2,28 @@
 import { type AnchorHTMLAttributes, type MouseEvent, useState } from 'react';
 import { formatBytes } from '../../../../base/text/format.js';
 import { Age } from '../../live/age.js';
-import { useAnswer } from '../../live/hooks.js';
-import { askForPass, currentSession } from '../../live/session.js';
-import { Loading, Say } from '../../parts/say.js';
+import { useRequest } from '../../live/hooks.js';
+import { fetchOneTimeToken, currentSession } from '../../live/session.js';
+import { Loading, EmptyState } from '../../parts/say.js';
 import { DOWNLOAD_PATH, type FileEntry } from '../../protocol.js';
-import { changeQuery, currentPath, Link, useQuery } from '../../shell/router.js';
+import { changeQuery, currentPath, Link, useQueryParam } from '../../shell/router.js';
 import type { GridColumn } from '../../table/columns.js';
 import { Grid } from '../../table/grid.js';
 
 /** Size of one chunk of a file. */
-const PART_BYTES = 64 * 1024;
+const CHUNK_BYTES = 64 * 1024;
 const END = -1;
 
-interface SaveLinkProps extends AnchorHTMLAttributes<HTMLAnchorElement> {
+interface DownloadLinkProps extends AnchorHTMLAttributes<HTMLAnchorElement> {
   readonly taskKey: string;
   readonly path: string;
 }
 
 /** Download link for a sandbox file. */
-export function SaveLink({ taskKey, path, ...rest }: SaveLinkProps) {
+export function DownloadLink({ taskKey, path, ...rest }: DownloadLinkProps) {
   const url = `${DOWNLOAD_PATH}?${new URLSearchParams({ task: taskKey, path })}`;
   const save = async () => {
-    const pass = await askForPass().catch(() => undefined);
+    const pass = await fetchOneTimeToken().catch(() => undefined);
     if (pass !== undefined) location.assign(`${url}&pass=${pass}`);
   };
   const onClick = (event: MouseEvent) => {
@@ -35,12 +35,12 @@ export function SaveLink({ taskKey, path, ...rest }: SaveLinkProps) {
   return <a {...rest} href={url} download onClick={onClick} />;
 }
 
-export function Files({ taskKey }: { readonly taskKey: string }) {
-  const [directory] = useQuery('path');
-  const [file] = useQuery('file');
+export function SandboxBrowser({ taskKey }: { readonly taskKey: string }) {
+  const [directory] = useQueryParam('path');
+  const [file] = useQueryParam('file');
   return (
     <>
-      <Way directory={directory} file={file} />
+      <PathBreadcrumbs directory={directory} file={file} />
       {file === '' ? (
         <Directory taskKey={taskKey} path={directory} />
       ) : (
@@ -50,22 +50,22 @@ export function Files({ taskKey }: { readonly taskKey: string }) {
   );
 }
 
-function placePath(place: { readonly path: string; readonly file: string }): string {
-  return currentPath() + changeQuery(place);
+function locationPath(target: { readonly path: string; readonly file: string }): string {
+  return currentPath() + changeQuery(target);
 }
 
 /** Breadcrumbs that link to each directory of the current path. */
-function Way({ directory, file }: { readonly directory: string; readonly file: string }) {
+function PathBreadcrumbs({ directory, file }: { readonly directory: string; readonly file: string }) {
   const names = directory.split('/').filter((name) => name !== '');
   return (
     <p className="crumbs way">
-      <Link to={placePath({ path: '', file: '' })}>sandbox</Link>
+      <Link to={locationPath({ path: '', file: '' })}>sandbox</Link>
       {names.map((name, index) => {
         const path = names.slice(0, index + 1).join('/');
         return (
           <span key={path}>
             {' / '}
-            <Link to={placePath({ path, file: '' })}>{name}</Link>
+            <Link to={locationPath({ path, file: '' })}>{name}</Link>
           </span>
         );
       })}
@@ -75,16 +75,16 @@ function Way({ directory, file }: { readonly directory: string; readonly file: s
 }
 
 function Directory({ taskKey, path }: { readonly taskKey: string; readonly path: string }) {
-  const answer = useAnswer({ ask: 'files', task: taskKey, path });
-  if (answer.state === 'asking') return <Loading />;
-  if (answer.state === 'refused')
+  const response = useRequest({ ask: 'files', task: taskKey, path });
+  if (response.state === 'asking') return <Loading />;
+  if (response.state === 'refused')
     return (
-      <Say title="Its files cannot be listed" severity="unknown">
-        {answer.error.message}
-      </Say>
+      <EmptyState title="Its files cannot be listed" severity="unknown">
+        {response.error.message}
+      </EmptyState>
     );
-  if (answer.value.length === 0) return <Say title="Empty">There are no files in this directory.</Say>;
-  const entries = answer.value.toSorted((a, b) => Number(b.isDirectory) - Number(a.isDirectory));
+  if (response.value.length === 0) return <EmptyState title="Empty">There are no files in this directory.</EmptyState>;
+  const entries = response.value.toSorted((a, b) => Number(b.isDirectory) - Number(a.isDirectory));
   return <Grid caption="Files" columns={columnsOf(taskKey, path)} rows={entries} keyOf={(entry) => entry.path} />;
 }
 
@@ -95,7 +95,7 @@ function columnsOf(taskKey: string, directory: string): readonly GridColumn<File
       place: 'a',
       style: 'name most',
       cell: ({ name, path, isDirectory }) => (
-        <Link className="id" to={placePath(isDirectory ? { path, file: '' } : { path: directory, file: path })}>
+        <Link className="id" to={locationPath(isDirectory ? { path, file: '' } : { path: directory, file: path })}>
           {isDirectory ? `${name}/` : name}
         </Link>
       ),
@@ -121,9 +121,9 @@ function columnsOf(taskKey: string, directory: string): readonly GridColumn<File
       place: 'x',
       cell: ({ name, path, isDirectory }) =>
         !isDirectory && (
-          <SaveLink taskKey={taskKey} path={path} aria-label={`Save ${name}`}>
+          <DownloadLink taskKey={taskKey} path={path} aria-label={`Save ${name}`}>
             Save
-          </SaveLink>
+          </DownloadLink>
         ),
     },
   ];
@@ -131,25 +131,25 @@ function columnsOf(taskKey: string, directory: string): readonly GridColumn<File
 
 function File({ taskKey, path }: { readonly taskKey: string; readonly path: string }) {
   const [offset, setOffset] = useState(END);
-  const answer = useAnswer({ ask: 'read', task: taskKey, path, offset });
+  const response = useRequest({ ask: 'read', task: taskKey, path, offset });
   const save = (
-    <SaveLink className="btn" taskKey={taskKey} path={path}>
+    <DownloadLink className="btn" taskKey={taskKey} path={path}>
       Save
-    </SaveLink>
+    </DownloadLink>
   );
-  if (answer.state === 'asking') return <Loading />;
-  if (answer.state === 'refused')
+  if (response.state === 'asking') return <Loading />;
+  if (response.state === 'refused')
     return (
-      <Say title="It cannot be read" severity="unknown">
-        {answer.error.message}
-      </Say>
+      <EmptyState title="It cannot be read" severity="unknown">
+        {response.error.message}
+      </EmptyState>
     );
-  const { text, sizeBytes, next, offset: from } = answer.value;
+  const { text, sizeBytes, next, offset: from } = response.value;
   if (text === null)
     return (
-      <Say title="This is no text" actions={save}>
+      <EmptyState title="This is no text" actions={save}>
         {formatBytes(sizeBytes)}
-      </Say>
+      </EmptyState>
     );
   return (
     <>
@@ -158,7 +158,7 @@ function File({ taskKey, path }: { readonly taskKey: string; readonly path: stri
           type="button"
           className="btn"
           disabled={from === 0}
-          onClick={() => setOffset(Math.max(0, from - PART_BYTES))}
+          onClick={() => setOffset(Math.max(0, from - CHUNK_BYTES))}
         >
           Earlier
         </button>

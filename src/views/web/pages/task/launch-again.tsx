@@ -2,28 +2,28 @@
  * Dialog with a command that relaunches a terminated task. The page only copies it, because the user's CLI determines
  * who owns the new task.
  */
-import { AskingButton } from '../../parts/asking-button.js';
-import { copy } from '../../parts/copy.js';
-import type { LaunchAnswer } from '../../protocol.js';
+import { ConfirmButton } from '../../parts/asking-button.js';
+import { copyToClipboard } from '../../parts/copy.js';
+import type { LaunchCommandResponse } from '../../protocol.js';
 
 export function LaunchAgain({
   id,
   launch: { command, lacks },
 }: {
   readonly id: string;
-  readonly launch: LaunchAnswer;
+  readonly launch: LaunchCommandResponse;
 }) {
   const onYes = async () => {
-    await copy(command);
+    await copyToClipboard(command);
     return 'copied: paste it into a terminal';
   };
   return (
-    <AskingButton name="Launch again…" title={`Launch ${id} again`} action="Copy the command" isHarmless onYes={onYes}>
+    <ConfirmButton name="Launch again…" title={`Launch ${id} again`} action="Copy the command" isHarmless onYes={onYes}>
       <p>Its framework may have started a new one already. This launches one more, in a terminal:</p>
       <p>
         <code className="copy">{command}</code>
       </p>
       {lacks.length > 0 && <p>Not in it: {lacks.join(', ')}.</p>}
-    </AskingButton>
+    </ConfirmButton>
   );
 }

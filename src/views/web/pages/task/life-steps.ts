@@ -1,9 +1,9 @@
 /** Derives a task's state history from its status updates and the master's record of it. Pure. */
-import { secondsOf } from '../../parts/fact-time.js';
-import type { TaskDetail, TaskFacts } from './task-facts.js';
+import { parseUnixSeconds } from '../../parts/fact-time.js';
+import type { TaskDetail, TaskRecord } from './task-facts.js';
 
 interface Step {
-  readonly state: TaskFacts['state'];
+  readonly state: TaskRecord['state'];
   /** When the task entered the state, in Unix seconds. */
   readonly at: number;
   readonly healthy: boolean | null;
@@ -13,19 +13,19 @@ interface Step {
  * Returns the task's states in order. Merges consecutive updates with the same state, such as check results, and adds
  * the initial TASK_STAGING, for which the master sends no update.
  */
-export function stepsOf(
-  { state, since, launched_at, healthy }: Pick<TaskFacts, 'state' | 'since' | 'launched_at' | 'healthy'>,
+export function taskTimelineSteps(
+  { state, since, launched_at, healthy }: Pick<TaskRecord, 'state' | 'since' | 'launched_at' | 'healthy'>,
   statuses: TaskDetail['statuses'],
 ): readonly Step[] {
-  const told = statuses.flatMap((status): readonly Step[] => {
-    const at = secondsOf(status.time);
+  const reported = statuses.flatMap((status): readonly Step[] => {
+    const at = parseUnixSeconds(status.time);
     return at === undefined ? [] : [{ state: status.state, at, healthy: status.healthy }];
   });
-  const launched = secondsOf(launched_at);
-  const now = secondsOf(since);
-  const isStagingTold = told[0]?.state === 'TASK_STAGING' || launched === undefined;
-  const steps: Step[] = isStagingTold ? [] : [{ state: 'TASK_STAGING', at: launched, healthy: null }];
-  for (const step of told) {
+  const launched = parseUnixSeconds(launched_at);
+  const now = parseUnixSeconds(since);
+  const omitStaging = reported[0]?.state === 'TASK_STAGING' || launched === undefined;
+  const steps: Step[] = omitStaging ? [] : [{ state: 'TASK_STAGING', at: launched, healthy: null }];
+  for (const step of reported) {
     const last = steps.at(-1);
     if (last?.state === step.state) steps[steps.length - 1] = { ...last, healthy: step.healthy };
     else steps.push(step);

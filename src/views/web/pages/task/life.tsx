@@ -1,21 +1,21 @@
 /** Timeline of a task's states, with the start time and duration of each. */
 import { formatAge, formatClock, formatSpan } from '../../../../base/text/format.js';
 import { isTerminal } from '../../../../wire/task-state.js';
-import { useTicking } from '../../live/age.js';
+import { useTickingText } from '../../live/age.js';
 import { masterNow } from '../../live/hooks.js';
-import { Mark, stateWord } from '../../parts/state.js';
+import { StatusLabel, formatStateLabel } from '../../parts/state.js';
 import type { Severity } from '../../protocol.js';
-import { stepsOf } from './life-steps.js';
-import type { TaskDetail, TaskFacts } from './task-facts.js';
+import { taskTimelineSteps } from './life-steps.js';
+import type { TaskDetail, TaskRecord } from './task-facts.js';
 
-interface LifeProps {
-  readonly facts: TaskFacts;
+interface TaskTimelineProps {
+  readonly facts: TaskRecord;
   readonly detail: TaskDetail | undefined;
   readonly severity: Severity;
 }
 
-export function Life({ facts, detail, severity }: LifeProps) {
-  const steps = stepsOf(facts, detail?.statuses ?? []);
+export function TaskTimeline({ facts, detail, severity }: TaskTimelineProps) {
+  const steps = taskTimelineSteps(facts, detail?.statuses ?? []);
   return (
     <ol className="steps" aria-label="Life">
       {steps.map((step, index) => {
@@ -25,9 +25,9 @@ export function Life({ facts, detail, severity }: LifeProps) {
         const health = step.healthy === null || isEnd ? '' : step.healthy ? ', healthy' : ', unhealthy';
         return (
           <li key={`${step.state} ${step.at}`} className={kind}>
-            <Mark severity={isLast ? severity : 'normal'}>
-              <b>{`${stateWord(step.state)}${health}`}</b>
-            </Mark>
+            <StatusLabel severity={isLast ? severity : 'normal'}>
+              <b>{`${formatStateLabel(step.state)}${health}`}</b>
+            </StatusLabel>
             <span>{formatClock(step.at)}</span>
             {!isEnd && <Lasted from={step.at} until={steps[index + 1]?.at} />}
           </li>
@@ -38,7 +38,7 @@ export function Life({ facts, detail, severity }: LifeProps) {
 }
 
 function Lasted({ from, until }: { readonly from: number; readonly until: number | undefined }) {
-  const text = useTicking(() =>
+  const text = useTickingText(() =>
     until === undefined ? formatAge(masterNow() - from) : formatSpan(1000 * (until - from)),
   );
   return <span className="u">{text}</span>;

@@ -1,27 +1,27 @@
 /** Live view of a task's stdout or stderr. */
-import { usePart } from '../../live/hooks.js';
+import { useSubscription } from '../../live/hooks.js';
 import { LogView } from '../../parts/log-view.js';
-import { OneOf } from '../../parts/one-of.js';
-import { useQuery } from '../../shell/router.js';
-import { SaveLink } from './files.js';
+import { SegmentedControl } from '../../parts/one-of.js';
+import { useQueryParam } from '../../shell/router.js';
+import { DownloadLink } from './files.js';
 
 const OUTPUTS = ['stdout', 'stderr'] as const;
 
 export function Log({ taskKey }: { readonly taskKey: string }) {
-  const [chosen, setChosen] = useQuery('output');
+  const [chosen, setChosen] = useQueryParam('output');
   const file = chosen === 'stderr' ? 'stderr' : 'stdout';
-  const part = usePart({ part: 'log', task: taskKey, file });
+  const part = useSubscription({ part: 'log', task: taskKey, file });
   return (
     <LogView part={part} name={file}>
-      <OneOf
+      <SegmentedControl
         label="Output"
         names={OUTPUTS}
         chosen={file}
         onChoose={(name) => setChosen(name === 'stdout' ? '' : name)}
       />
-      <SaveLink className="btn plain" taskKey={taskKey} path={file}>
+      <DownloadLink className="btn plain" taskKey={taskKey} path={file}>
         Save
-      </SaveLink>
+      </DownloadLink>
     </LogView>
   );
 }

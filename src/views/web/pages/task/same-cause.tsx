@@ -1,25 +1,25 @@
 /** Panel that lists other tasks of the same framework with the same failure cause, to reveal patterns. */
 import { formatCount } from '../../../../base/text/format.js';
 import { Age } from '../../live/age.js';
-import { usePart } from '../../live/hooks.js';
+import { useSubscription } from '../../live/hooks.js';
 import { Panel } from '../../parts/panel.js';
-import { ThingLink } from '../../parts/thing-link.js';
+import { EntityLink } from '../../parts/thing-link.js';
 import type { TableRow } from '../../protocol.js';
 
-const MOST = 6;
+const MAX_TASKS = 6;
 
-export function SameCause({
+export function SimilarFailures({
   row: { key, note },
   frameworkId,
 }: {
   readonly row: TableRow;
   readonly frameworkId: string;
 }) {
-  const part = usePart({
+  const part = useSubscription({
     part: 'table',
     table: 'tasks',
     from: 0,
-    count: MOST,
+    count: MAX_TASKS,
     filter: `severity=bad framework_id==${frameworkId} why=="${note}"`,
     columns: ['task', 'host', 'since'],
   });
@@ -30,9 +30,9 @@ export function SameCause({
       <ul className="same">
         {others.map(({ key: other, cells }) => (
           <li key={other}>
-            <ThingLink table="tasks" id={other} className="id">
+            <EntityLink table="tasks" id={other} className="id">
               {cells.task}
-            </ThingLink>
+            </EntityLink>
             <span>{cells.host}</span>
             {typeof cells.since === 'number' && <Age at={cells.since} />}
           </li>

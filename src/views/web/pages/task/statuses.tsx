@@ -1,16 +1,16 @@
 /** Table of a task's status updates, newest first. */
-import { Clock } from '../../live/age.js';
-import { secondsOf } from '../../parts/fact-time.js';
-import { Loading, Say } from '../../parts/say.js';
-import { stateWord } from '../../parts/state.js';
+import { TimeOfDay } from '../../live/age.js';
+import { parseUnixSeconds } from '../../parts/fact-time.js';
+import { Loading, EmptyState } from '../../parts/say.js';
+import { formatStateLabel } from '../../parts/state.js';
 import type { GridColumn } from '../../table/columns.js';
 import { Grid } from '../../table/grid.js';
 import type { TaskDetail, TaskStatus } from './task-facts.js';
 
 const COLUMNS: readonly GridColumn<TaskStatus>[] = [
-  { heading: 'State', place: 'a', cell: ({ state }) => stateWord(state) },
-  { heading: 'Time', place: 'b', cell: ({ time }) => <Clock at={secondsOf(time)} /> },
-  { heading: 'What was said', place: 'e', style: 'flex most', cell: whatWasSaid },
+  { heading: 'State', place: 'a', cell: ({ state }) => formatStateLabel(state) },
+  { heading: 'Time', place: 'b', cell: ({ time }) => <TimeOfDay at={parseUnixSeconds(time)} /> },
+  { heading: 'What was said', place: 'e', style: 'flex most', cell: statusDetails },
   {
     heading: 'Said by',
     place: 'c',
@@ -18,14 +18,14 @@ const COLUMNS: readonly GridColumn<TaskStatus>[] = [
   },
 ];
 
-function whatWasSaid({ reason, message, healthy }: TaskStatus): string {
+function statusDetails({ reason, message, healthy }: TaskStatus): string {
   const health = healthy === null ? '' : healthy ? 'healthy' : 'unhealthy';
   return [health, (reason ?? '').replace('REASON_', ''), message ?? ''].filter((text) => text !== '').join(', ');
 }
 
 export function Statuses({ detail }: { readonly detail: TaskDetail | undefined }) {
   if (detail === undefined) return <Loading />;
-  if (detail.statuses.length === 0) return <Say title="No status yet">Its agent has not reported any.</Say>;
+  if (detail.statuses.length === 0) return <EmptyState title="No status yet">Its agent has not reported any.</EmptyState>;
   const rows = detail.statuses.toReversed();
   return (
     <Grid

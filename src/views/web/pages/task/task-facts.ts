@@ -2,7 +2,7 @@
 import type { TaskState } from '../../../../wire/gen/mesos.js';
 import type { Amounts } from '../../protocol.js';
 
-export interface TaskFacts {
+export interface TaskRecord {
   readonly id: string;
   readonly framework_id: string;
   readonly framework_name: string;

@@ -1,8 +1,8 @@
 /** Tabs of the task page: log, files, terminal, status updates and JSON. */
 import { CopyButton } from '../../parts/copy.js';
-import { Loading, Say } from '../../parts/say.js';
+import { Loading, EmptyState } from '../../parts/say.js';
 import { Tabs } from '../../parts/tabs.js';
-import { Files } from './files.js';
+import { SandboxBrowser } from './files.js';
 import { Log } from './log.js';
 import { Statuses } from './statuses.js';
 import type { TaskDetail } from './task-facts.js';
@@ -18,7 +18,7 @@ export function TaskTabs({ taskKey, detail, isRunning }: TaskTabsProps) {
     <Tabs
       tabs={{
         Log: () => <Log taskKey={taskKey} />,
-        Files: () => <Files taskKey={taskKey} />,
+        Files: () => <SandboxBrowser taskKey={taskKey} />,
         Terminal: () => <Terminal taskKey={taskKey} isRunning={isRunning} />,
         Statuses: () => <Statuses detail={detail} />,
         JSON: () => <Json detail={detail} />,
@@ -29,7 +29,7 @@ export function TaskTabs({ taskKey, detail, isRunning }: TaskTabsProps) {
 
 /** Embeds the terminal in an iframe, because xterm injects styles that this page's Content-Security-Policy forbids. */
 function Terminal({ taskKey, isRunning }: { readonly taskKey: string; readonly isRunning: boolean }) {
-  if (!isRunning) return <Say title="No shell here">One can be opened while the task runs.</Say>;
+  if (!isRunning) return <EmptyState title="No shell here">One can be opened while the task runs.</EmptyState>;
   return (
     <>
       <p className="hint" tabIndex={-1}>

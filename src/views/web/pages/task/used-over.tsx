@@ -1,29 +1,29 @@
 /** Charts and a table of a task's memory and CPU usage over its lifetime, as sampled by its agent. */
 import { useState } from 'react';
 import { formatScalar, formatSize } from '../../../../base/text/format.js';
-import { Clock } from '../../live/age.js';
-import { useAnswer } from '../../live/hooks.js';
-import { useTurns } from '../../live/use-turns.js';
+import { TimeOfDay } from '../../live/age.js';
+import { useRequest } from '../../live/hooks.js';
+import { usePeriodicRefresh } from '../../live/use-turns.js';
 import { withUnit } from '../../parts/amount.js';
-import { type Bound, Curve, type CurvePoint } from '../../parts/curve.js';
-import { secondsOf } from '../../parts/fact-time.js';
+import { type ChartThreshold, LineChart, type LineChartPoint } from '../../parts/curve.js';
+import { parseUnixSeconds } from '../../parts/fact-time.js';
 import type { UsagePoint } from '../../protocol.js';
 import type { GridColumn } from '../../table/columns.js';
 import { Grid } from '../../table/grid.js';
-import type { TaskFacts } from './task-facts.js';
+import type { TaskRecord } from './task-facts.js';
 
-interface UsedOverProps {
+interface UsageHistoryProps {
   readonly taskKey: string;
-  readonly facts: TaskFacts;
+  readonly facts: TaskRecord;
   readonly isRunning: boolean;
 }
 
-export function UsedOver({ taskKey, facts, isRunning }: UsedOverProps) {
-  const { turn, reader } = useTurns();
-  const answer = useAnswer({ ask: 'usage', task: taskKey }, isRunning ? turn : -1);
+export function UsageHistory({ taskKey, facts, isRunning }: UsageHistoryProps) {
+  const { turn, reader } = usePeriodicRefresh();
+  const response = useRequest({ ask: 'usage', task: taskKey }, isRunning ? turn : -1);
   // Reserve the space, so that the layout does not shift when the data arrives.
-  if (answer.state === 'asking') return <div className="used-over" />;
-  const points = answer.state === 'answered' ? withEnd(answer.value, facts) : [];
+  if (response.state === 'asking') return <div className="used-over" />;
+  const points = response.state === 'answered' ? withOomPoint(response.value, facts) : [];
   const memory = pointsOf(points, 'memMb');
   const cpus = pointsOf(points, 'cpus');
   if (cpus.length < 2) return null;
@@ -31,25 +31,25 @@ export function UsedOver({ taskKey, facts, isRunning }: UsedOverProps) {
     <section className="panel" aria-label="What it used" {...reader}>
       <div className="used-over">
         {memory.length > 1 && (
-          <Curve name="Memory" points={memory} bound={boundOf(memoryLimit(facts), 'limit')} format={formatSize} />
+          <LineChart name="Memory" points={memory} bound={boundOf(memoryLimit(facts), 'limit')} format={formatSize} />
         )}
-        <Curve name="CPU" points={cpus} bound={cpuBound(facts)} format={formatCores} />
+        <LineChart name="CPU" points={cpus} bound={cpuBound(facts)} format={formatCores} />
       </div>
-      <Twin points={points} />
+      <UsageTable points={points} />
     </section>
   );
 }
 
-function memoryLimit({ limits, resources }: TaskFacts): number {
+function memoryLimit({ limits, resources }: TaskRecord): number {
   return limits?.mem_mb ?? resources.mem_mb;
 }
 
 /** Returns the CPU chart's reference line: the limit, or else the request, which a task may exceed on idle CPUs. */
-function cpuBound({ limits, resources }: TaskFacts): Bound | undefined {
+function cpuBound({ limits, resources }: TaskRecord): ChartThreshold | undefined {
   return limits?.cpus === undefined ? boundOf(resources.cpus, 'promised') : boundOf(limits.cpus, 'limit');
 }
 
-function boundOf(value: number, kind: Bound['kind']): Bound | undefined {
+function boundOf(value: number, kind: ChartThreshold['kind']): ChartThreshold | undefined {
   return value > 0 && Number.isFinite(value) ? { value, kind } : undefined;
 }
 
@@ -57,7 +57,7 @@ function formatCores(cpus: number): string {
   return `${formatScalar(cpus)} ${cpus === 1 ? 'core' : 'cores'}`;
 }
 
-function pointsOf(points: readonly UsagePoint[], name: 'cpus' | 'memMb'): readonly CurvePoint[] {
+function pointsOf(points: readonly UsagePoint[], name: 'cpus' | 'memMb'): readonly LineChartPoint[] {
   return points.flatMap((point) => {
     const value = point[name];
     return value === null ? [] : [{ at: point.at, value }];
@@ -65,15 +65,15 @@ function pointsOf(points: readonly UsagePoint[], name: 'cpus' | 'memMb'): readon
 }
 
 /** Appends a point at the memory limit for an OOM-killed task, which must have reached it between two samples. */
-function withEnd(points: readonly UsagePoint[], facts: TaskFacts): readonly UsagePoint[] {
-  const { reason, since } = facts;
-  const at = secondsOf(since);
+function withOomPoint(points: readonly UsagePoint[], task: TaskRecord): readonly UsagePoint[] {
+  const { reason, since } = task;
+  const at = parseUnixSeconds(since);
   if (reason !== 'REASON_CONTAINER_LIMITATION_MEMORY' || points.length === 0 || at === undefined) return points;
-  return [...points.filter((point) => point.at < at), { at, cpus: null, memMb: memoryLimit(facts) }];
+  return [...points.filter((point) => point.at < at), { at, cpus: null, memMb: memoryLimit(task) }];
 }
 
 const COLUMNS: readonly GridColumn<UsagePoint>[] = [
-  { heading: 'Until', place: 'a', cell: ({ at }) => <Clock at={at} /> },
+  { heading: 'Until', place: 'a', cell: ({ at }) => <TimeOfDay at={at} /> },
   {
     heading: 'Most memory',
     place: 'c',
@@ -90,7 +90,7 @@ const COLUMNS: readonly GridColumn<UsagePoint>[] = [
   },
 ];
 
-function Twin({ points }: { readonly points: readonly UsagePoint[] }) {
+function UsageTable({ points }: { readonly points: readonly UsagePoint[] }) {
   const [isOpen, setOpen] = useState(false);
   return (
     <details className="twin" onToggle={(event) => setOpen(event.currentTarget.open)}>

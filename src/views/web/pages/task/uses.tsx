@@ -1,18 +1,18 @@
 /** Panel with a task's allocated resources and, while its agent measures it, their current usage. */
 import { formatPercent, formatScalar, formatSize } from '../../../../base/text/format.js';
-import { usePart } from '../../live/hooks.js';
+import { useSubscription } from '../../live/hooks.js';
 import { withUnit } from '../../parts/amount.js';
-import { Band } from '../../parts/band.js';
+import { CapacityBar } from '../../parts/band.js';
 import { Panel } from '../../parts/panel.js';
-import type { TaskFacts } from './task-facts.js';
+import type { TaskRecord } from './task-facts.js';
 
-interface UsesProps {
+interface ResourceUsagePanelProps {
   readonly taskKey: string;
-  readonly facts: TaskFacts;
+  readonly facts: TaskRecord;
   readonly isRunning: boolean;
 }
 
-interface Use {
+interface ResourceUsage {
   readonly name: string;
   readonly used: number | null;
   readonly limit: number;
@@ -21,9 +21,9 @@ interface Use {
   readonly format: (value: number) => string;
 }
 
-export function Uses({ taskKey, facts: { resources, limits }, isRunning }: UsesProps) {
-  const usage = usePart(isRunning ? { part: 'usage', task: taskKey } : undefined);
-  const uses: readonly Use[] = [
+export function ResourceUsagePanel({ taskKey, facts: { resources, limits }, isRunning }: ResourceUsagePanelProps) {
+  const usage = useSubscription(isRunning ? { part: 'usage', task: taskKey } : undefined);
+  const uses: readonly ResourceUsage[] = [
     {
       name: 'Memory',
       used: usage?.memMb ?? null,
@@ -47,7 +47,7 @@ export function Uses({ taskKey, facts: { resources, limits }, isRunning }: UsesP
         {uses
           .filter(({ used, limit }) => limit > 0 || used !== null)
           .map((use) => (
-            <OneUse key={use.name} use={use} />
+            <UsageRow key={use.name} use={use} />
           ))}
       </div>
       {usage !== undefined && usage.note !== '' && <p className="hint">{usage.note}</p>}
@@ -55,7 +55,7 @@ export function Uses({ taskKey, facts: { resources, limits }, isRunning }: UsesP
   );
 }
 
-function OneUse({ use: { name, used, limit, isPromise = false, format } }: { readonly use: Use }) {
+function UsageRow({ use: { name, used, limit, isPromise = false, format } }: { readonly use: ResourceUsage }) {
   if (used === null)
     return (
       <div>
@@ -75,7 +75,7 @@ function OneUse({ use: { name, used, limit, isPromise = false, format } }: { rea
         <span className="u"> of {limit > 0 ? withUnit(format(limit)) : 'any'}</span>
       </span>
       {limit > 0 && (
-        <Band size="thin" total={limit} allocated={used} label={`${name} ${formatPercent(used, limit)} of its limit`} />
+        <CapacityBar size="thin" total={limit} allocated={used} label={`${name} ${formatPercent(used, limit)} of its limit`} />
       )}
     </div>
   );
